@@ -223,7 +223,7 @@ impl TerraformState {
                     Ok((state, foreign)) => {
                         let copy = self.scratch_estate()?;
                         let by = Principal::from_stored("terraform");
-                        copy.take_over_whole(&state, &foreign, &place, &by).await?;
+                        copy.take_over(&state, &foreign, &place, &by).await?;
                         StateSource::Terraform { place, copy }
                     }
                     Err(error) => StateSource::Unknown(StateSourceError::Unreadable {

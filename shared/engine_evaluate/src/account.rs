@@ -106,5 +106,5 @@ pub fn digest<'t>(texts: impl IntoIterator<Item = &'t String>) -> String {
     for text in texts {
         fields.add(text);
     }
-    fields.finish().0.iter().take(16).map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(&fields.finish().0[..16])
 }

@@ -3,7 +3,7 @@
 //! As in Terraform, these values are not sensitive in the configuration that reads them, so they
 //! may be used in `for_each` and in plain outputs. They get the
 //! [display-only mark](crate::object::concealment) instead. Their names are also kept as the data
-//! source's private data, which is all that the plans and records of earlier releases have.
+//! source's private data, for the plans and records that were stored without the mark.
 
 use crate::object::Object;
 use crate::object::concealment::SecretTexts;
@@ -67,7 +67,7 @@ pub fn marked(resource: &Resource, object: &Object) -> Value {
 }
 
 /// The strings in sensitive upstream outputs, for finding them in free text, and in plans and
-/// records that were stored without the mark: by an earlier release, or from a state file.
+/// records that were stored without the mark, such as those from a state file.
 #[derive(Clone, Default)]
 pub struct UpstreamSecrets(SecretTexts);
 

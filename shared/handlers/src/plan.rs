@@ -90,14 +90,6 @@ impl PlanOutcome {
 pub async fn plan(
     context: &OperationContext,
     request: PlanRequest,
-) -> Result<PlanOutcome, RunError> {
-    plan_of_kind(context, request, PlanKind::Ordinary).await
-}
-
-/// Like [`plan`], for any kind of plan.
-pub async fn plan_of_kind(
-    context: &OperationContext,
-    request: PlanRequest,
     kind: PlanKind,
 ) -> Result<PlanOutcome, RunError> {
     let outcome = Box::pin(make_plan(context, request, kind)).await;

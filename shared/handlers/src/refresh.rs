@@ -59,7 +59,7 @@ impl RefreshSettings {
         index.forget_if(|address, read| suspected.outdates(address, read));
         let records = Arc::new(reading.clone());
         let planned = engine
-            .plan_observing_records(configuration, variables, records, options, self.scope, index)
+            .plan_observing(configuration, variables, records, options, self.scope, index)
             .await;
         let mut diagnostics = planned.diagnostics;
         if self.access == IndexAccess::ReadWrite

@@ -99,12 +99,13 @@ pub async fn mark_sensitive_by_schema(providers: &dyn Providers, state: &mut Sta
             .iter_mut()
             .filter_map(|(key, stored)| Some((stored, decoded.deposed.get(key)?)));
         for (stored, object) in current.into_iter().chain(deposed) {
-            let sensitive_paths: HashSet<Path> = stored.sensitive_paths.iter().cloned().collect();
+            let sensitive_paths: HashSet<Path> =
+                stored.hidden_paths.sensitive.iter().cloned().collect();
             let missing =
                 object.value.marked_paths().into_iter().filter(|(path, marks)| {
                     marks.is_sensitive() && !sensitive_paths.contains(path)
                 });
-            stored.sensitive_paths.extend(missing.map(|(path, _)| path));
+            stored.hidden_paths.sensitive.extend(missing.map(|(path, _)| path));
         }
     }
     diagnostics

@@ -32,7 +32,7 @@ pub struct Diagnostic {
     pub expression: Option<ExpressionSnapshot>,
     /// The address of the resource instance that the diagnostic is about.
     pub address: Option<String>,
-    /// Why a value was rejected, if that changes how the diagnostic is reported.
+    /// What led to it, if that changes how the diagnostic is reported.
     pub cause: Option<Cause>,
     /// The custom condition that failed, such as a precondition or a variable validation.
     pub condition: Option<FailedCondition>,
@@ -62,7 +62,7 @@ pub enum Checkable {
     Resource(ResourceInstance),
 }
 
-/// A property of a value that led to a diagnostic.
+/// What led to a diagnostic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Cause {
     /// The value is known only after apply.
@@ -71,6 +71,11 @@ pub enum Cause {
     Sensitive,
     /// The value is ephemeral.
     Ephemeral,
+    /// The store of the records has failed, and nothing is lost. One report of that failure can
+    /// replace the diagnostic.
+    StoreOutage,
+    /// A provisioner has failed. The detail may quote its output, in the pieces in which it arrived.
+    Provisioner,
 }
 
 /// The values that a failed expression referred to, already formatted for display.
@@ -193,7 +198,7 @@ impl Diagnostic {
         self
     }
 
-    /// Records the property of a value that caused the diagnostic.
+    /// Records what led to the diagnostic.
     #[must_use]
     pub fn because(mut self, cause: Cause) -> Self {
         self.cause = Some(cause);

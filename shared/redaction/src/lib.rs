@@ -13,7 +13,7 @@ use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::plan::options::Variables;
 use engine_model::plan::{ImportKey, Plan};
 use engine_model::upstream_secrets::UpstreamSecrets;
-use language::diagnostics::Diagnostics;
+use language::diagnostics::{Cause, Diagnostics};
 use language::module::Module;
 use names::{Names, is_public};
 use project_settings::secrets::Secret;
@@ -26,8 +26,6 @@ use views::run_report::StepReport;
 use words::secret_words;
 
 const HIDDEN: &str = "(sensitive value)";
-/// The summary of the errors that quote a program's output, in the pieces in which it arrived.
-const PROVISIONER_ERROR: &str = "local-exec provisioner error";
 
 /// Collects the secrets that a step has seen, and removes them from text.
 #[derive(Clone, Debug, Default)]
@@ -321,7 +319,7 @@ impl Redactor {
         for diagnostic in concealed.iter_mut() {
             diagnostic.summary = self.conceal(&diagnostic.summary);
             diagnostic.detail = self.conceal(&diagnostic.detail);
-            if diagnostic.summary == PROVISIONER_ERROR {
+            if diagnostic.cause == Some(Cause::Provisioner) {
                 let mut unfinished = Unfinished::default();
                 let lines: Vec<_> = diagnostic
                     .detail

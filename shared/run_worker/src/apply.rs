@@ -246,7 +246,7 @@ async fn apply_plan(
         redactor: step.redactor.clone(),
     };
     let applying =
-        handlers::apply::apply_with_commands(&prepared.context, request, registration, &commands);
+        handlers::apply::apply(&prepared.context, request, registration, Some(&commands));
     let (outcome, stopped_by) = log.record(step, &prepared.inputs, Box::pin(applying)).await;
     step.redact(&prepared.inputs);
     (outcome, stopped_by)

@@ -54,7 +54,7 @@ pub(crate) fn triggered_rows(view: &PlanView<'_>, address: &ResourceInstance) ->
     for before in [true, false] {
         for invocation in view.plan.changes.actions.at(address, before) {
             let Some(triggered) = invocation.triggered() else { continue };
-            let note = DiffRow::note(&circumstances(&triggered));
+            let note = DiffRow::note(&circumstances(triggered));
             let name = invocation.address.to_string();
             let value = RowValue::Open("{".to_owned());
             rows.push(DiffRow { name, block: true, value, ..note.clone() });
@@ -142,7 +142,7 @@ pub(crate) fn push(plan: &Plan, invocation: &ActionInvocation, out: &mut String)
     fields.json("config_sensitive", &sensitive(config, Shape::Block(&block)));
     fields.json("config_unknown", &unknown(config));
     fields.string("provider_name", &invocation.provider.provider.to_string());
-    match invocation.cause() {
+    match &invocation.cause {
         Cause::Command { caller } => {
             let mut inner = Fields::begin(fields.key("invoke_action_trigger"), Escape::Html);
             if let Some(caller) = caller {
@@ -179,7 +179,7 @@ pub(crate) fn push_address(address: &ActionInstance, out: &mut String) {
 
 /// An action's address with its trigger, for progress messages.
 pub(crate) fn invoked_by(invocation: &ActionInvocation) -> String {
-    let source = match invocation.cause() {
+    let source = match &invocation.cause {
         Cause::Change(trigger) => trigger.resource.to_string(),
         Cause::Command { caller: None } => "CLI".to_owned(),
         Cause::Command { caller: Some(caller) } => format!("CLI, called from {caller}"),

@@ -348,7 +348,7 @@ async fn execute(
     let facts = CommandFacts::new(session, &resolution);
     let registration =
         Registration { lookup: facts.lookup(), terraform, new_estate: operation.new_estate };
-    let outcome = handlers::apply::register_and_apply(context, request, Some(registration)).await;
+    let outcome = handlers::apply::apply(context, request, Some(registration), None).await;
     session.reporter.work_ended();
     let mut outcome = outcome?;
     results.summarize_outage(&mut outcome);

@@ -21,7 +21,7 @@ use engine_model::target::Target;
 use engine_model::verdict::{Outcome, RejectCode, Stage, Verdict};
 use engine_plan::planner::GeneratedResource;
 use handlers::OperationContext;
-use handlers::plan::{PlanOutcome, PlanRequest};
+use handlers::plan::{PlanKind, PlanOutcome, PlanRequest};
 use handlers::refresh::{IndexAccess, RefreshSettings};
 use handlers::unused_settings::PlanSettings;
 use language::diagnostics::Diagnostic;
@@ -361,7 +361,7 @@ async fn load_and_plan(
             ..commit.into()
         }),
     };
-    let outcome = handlers::plan::plan(&context, request).await;
+    let outcome = handlers::plan::plan(&context, request, PlanKind::Ordinary).await;
     session.reporter.work_ended();
     let mut outcome = outcome?;
     let language = &located.project.language;

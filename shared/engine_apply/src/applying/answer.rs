@@ -320,7 +320,7 @@ impl Target {
             state.current = state.current.take().or(aside);
         });
         if let Err(e) = written.await {
-            self.fail(&e.summary, e.detail);
+            self.fail_with(e);
         }
     }
 }

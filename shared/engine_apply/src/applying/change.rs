@@ -16,7 +16,7 @@ use engine_evaluate::provider::diagnostics::{CallFailure, accepted};
 use engine_model::durations::{CallKind, PlannedCall, has_remote_effects};
 use engine_model::environment::hooks::HookObject;
 use engine_model::environment::stop::StopCause;
-use engine_model::object::{Object, ObjectStatus, StoredIdentity, kept};
+use engine_model::object::{Object, ObjectStatus, StoredIdentity};
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::plan::deferral::Deferral;
 use engine_model::record_format::body::{CallDetails, ClaimedAction, ClaimedObject, CreateIntent};
@@ -104,12 +104,12 @@ impl ApplyWalk {
         &self,
         settling: &Settling<'_>,
         call: &Call,
-    ) -> Option<serde_json::Value> {
+    ) -> CallDetails {
         if !call.reaches_outside || self.recorder.claim(settling.address).is_none() {
-            return None;
+            return CallDetails::default();
         }
         let destination = self.destinations.for_call(settling, None).await;
-        CallDetails { destination, create: None }.to_stored()
+        CallDetails { destination, create: None }
     }
 }
 
@@ -193,7 +193,7 @@ impl Target {
                 true
             }
             Err(e) => {
-                self.fail(&e.summary, e.detail);
+                self.fail_with(e);
                 false
             }
         }
@@ -292,7 +292,7 @@ impl Target {
             return self.walk.invoke_before(&self.address, work.result()).await;
         }
         let skipped = self.walk.skip_actions_after(&self.address).await;
-        skipped.map_err(|error| self.fail(&error.summary, error.detail)).is_ok()
+        skipped.map_err(|error| self.fail_with(error)).is_ok()
     }
 
     /// Plans the change again with the values known now, and returns the work that is left.
@@ -377,7 +377,7 @@ impl Target {
         walk.recorder.log_forgetting(&self.address);
         let forget = |state: &mut InstanceState| state.current = None;
         let written = walk.records.write(&*walk.recorder, &self.address, Step::Between, forget);
-        written.await.map_err(|error| self.fail(&error.summary, error.detail)).is_ok()
+        written.await.map_err(|error| self.fail_with(error)).is_ok()
     }
 
     /// Records that a call is about to start. Returns `false` if it must not be made.
@@ -391,7 +391,7 @@ impl Target {
         match self.walk.recorder.begin(&self.address, call).await {
             Ok(()) => true,
             Err(CallRefused::Unrecorded(e)) => {
-                self.fail(&e.summary, e.detail);
+                self.fail_with(e);
                 false
             }
             Err(_) => {
@@ -415,7 +415,7 @@ impl Target {
         if plan.creates()
             && let Err(error) = Box::pin(late_keys::check(&self.walk, change, &plan.planned)).await
         {
-            self.fail(&error.summary, error.detail);
+            self.fail_with(error);
             return false;
         }
         let (call, search) = match self.described(change, &plan, planned, &schemas, token).await {
@@ -482,13 +482,13 @@ impl Target {
             provisioners: self.provisioners_standing(change),
             reaches_outside: self.provider.reaches_outside()
                 && has_remote_effects(&change.provider.provider),
-            sensitive_paths: paths_beyond_schema(&self.schema, &plan.config),
+            hidden_paths: paths_beyond_schema(&self.schema, &plan.config),
             ..Call::new(ClaimedObject::Current, ClaimedAction::Update)
         };
         let settling = self.settling(change);
         if !plan.creates() {
-            let import_identity = self.walk.details_of_change(&settling, &update).await;
-            return Ok((Call { import_identity, ..update }, None));
+            let details = self.walk.details_of_change(&settling, &update).await;
+            return Ok((Call { details, ..update }, None));
         }
         let random = &*self.walk.context.environment.random;
         let token =
@@ -525,17 +525,12 @@ impl Target {
                 create.existing = self.walk.creates.existing(&settling, config).await;
             }
         }
-        let import_identity = details.to_stored();
         let current = self.walk.records.get(&self.address).current;
         let put_aside =
             current.and(replaced).and_then(|_| self.walk.deposed_key(&self.address).cloned());
         let action = ClaimedAction::Create;
-        let mut call = Call { action, put_aside, token, import_identity, ..update };
-        // Another run may adopt the object after its block is gone.
-        if self.walk.is_marked_after_apply(&self.address) {
-            call.sensitive_paths.push(kept::mark());
-        }
-        Ok((call, search))
+        let is_kept = self.walk.is_marked_after_apply(&self.address);
+        Ok((Call { action, put_aside, token, details, is_kept, ..update }, search))
     }
 
     /// Builds an object from a provider's response.

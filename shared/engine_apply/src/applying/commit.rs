@@ -131,7 +131,7 @@ fn refreshed_records(walk: &ApplyWalk) -> Records<'_> {
         if let Some(object) = &mut state.current {
             // Only an instance that the configuration still has can lose the mark.
             let is_configured = change.is_some_and(|change| !change.after.is_null());
-            let is_kept = walk.is_marked_after_apply(address) || object.is_kept() && !is_configured;
+            let is_kept = walk.is_marked_after_apply(address) || object.is_kept && !is_configured;
             object.prevent_destroy = is_protected;
             object.set_kept(is_kept);
         }
@@ -196,6 +196,6 @@ async fn refresh(walk: &ApplyWalk, address: &ResourceInstance, mut state: Instan
         state.version = Some(version.unwrap_or_default());
     }
     if let Err(e) = walk.recorder.refresh(address, &state).await {
-        walk.context.report([Diagnostic::error(e.summary, e.detail)]);
+        walk.context.report([Diagnostic::from(e)]);
     }
 }

@@ -171,7 +171,10 @@ impl Deletion<'_> {
         self.walk.context.configuration.resource(&self.address.config()).map(|b| b.span)
     }
     fn fail(&self, summary: &str, detail: String) {
-        let diagnostic = Diagnostic::error(summary, detail).for_address(self.address.to_string());
+        self.fail_with(Diagnostic::error(summary, detail));
+    }
+    fn fail_with(&self, error: impl Into<Diagnostic>) {
+        let diagnostic = error.into().for_address(self.address.to_string());
         self.walk.context.report([match self.source() {
             Some(location) => diagnostic.at(location),
             None => diagnostic,
@@ -257,7 +260,7 @@ impl Deletion<'_> {
         match self.walk.records.write(recorder, self.address, step, put).await {
             Ok(()) => true,
             Err(e) => {
-                self.fail(&e.summary, e.detail);
+                self.fail_with(e);
                 false
             }
         }
@@ -291,7 +294,7 @@ impl Deletion<'_> {
             reaches_outside: self.is_remote(provider) || self.provisioners(recorded).is_some(),
             ..Call::new(self.deposed.into(), ClaimedAction::Delete)
         };
-        announced.import_identity =
+        announced.details =
             walk.details_of_change(&self.settling(provider, schema), &announced).await;
         // An interrupt may have arrived while the call was prepared.
         if context.stop.cause() == Some(StopCause::Interrupt) {
@@ -301,7 +304,7 @@ impl Deletion<'_> {
         match walk.recorder.begin(self.address, &announced).await {
             Ok(()) => {}
             Err(CallRefused::Unrecorded(e)) => {
-                self.fail(&e.summary, e.detail);
+                self.fail_with(e);
                 return false;
             }
             Err(_) => {
@@ -361,7 +364,7 @@ impl Deletion<'_> {
             Err(e) => Err(e),
         };
         if let Err(e) = written {
-            self.fail(&e.summary, e.detail);
+            self.fail_with(e);
             ok = false;
         }
         let after = remaining_object.map_or(null, |object| object.value);
@@ -425,7 +428,7 @@ impl Deletion<'_> {
                 };
                 let kept = self.walk.records.write(recorder, self.address, step, refresh).await;
                 if let Err(e) = kept {
-                    self.fail(&e.summary, e.detail);
+                    self.fail_with(e);
                 }
                 error
             }

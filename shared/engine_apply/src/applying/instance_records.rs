@@ -94,9 +94,11 @@ impl InstanceRecords {
         schema: &TypedSchema,
         object: &Object,
     ) -> Result<StoredObject, RecordError> {
-        encode(provider, schema, object, self.null_store).map_err(|error| RecordError {
-            summary: "Object cannot be recorded".into(),
-            detail: format!("The object that the provider returned cannot be encoded: {error}."),
+        encode(provider, schema, object, self.null_store).map_err(|error| {
+            RecordError::new(
+                "Object cannot be recorded",
+                format!("The object that the provider returned cannot be encoded: {error}."),
+            )
         })
     }
 

@@ -41,7 +41,7 @@ pub(super) async fn check(
     let read = || async { walk.recorder.records_now().await.map(|now| now.state) };
     let now = late.records.get_or_try_init(read).await.map_err(|error| RecordError {
         summary: format!("The create of {address} was not started"),
-        detail: error.detail,
+        ..error
     })?;
     let group = Group {
         ty: address.resource.ty.clone(),
@@ -52,14 +52,14 @@ pub(super) async fn check(
     let taken = keys.entry(group).or_insert_with_key(|group| recorded_by_others(walk, now, group));
     let digest = key_digest(key.iter().map(|(at, value)| (at.as_str(), value)));
     let Some(holder) = taken.instances.get(&digest) else { return Ok(()) };
-    Err(RecordError {
-        summary: "Another run has recorded this object".into(),
-        detail: format!(
+    Err(RecordError::new(
+        "Another run has recorded this object",
+        format!(
             "{holder} was recorded after this plan was made, and has the key that {address} turns \
              out to have. Deleting either instance would delete the object for both, so the create \
              was not started. Plan again with the newest configuration."
         ),
-    })
+    ))
 }
 
 /// The keys that other runs have recorded since the plan was made.

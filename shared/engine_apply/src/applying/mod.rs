@@ -47,6 +47,7 @@ pub(crate) mod takeover;
 mod target;
 mod targeting;
 mod turns;
+mod upgrade;
 mod validated_updates;
 mod visit_permit;
 mod visiting;
@@ -435,7 +436,7 @@ async fn record_checks(walk: &ApplyWalk, checks: &CheckResults, diagnostics: &mu
     let is_destroyed = walk.plan.mode == PlanMode::Destroy && !diagnostics.has_errors();
     let checks = if is_destroyed { &CheckResults::new() } else { checks };
     if let Err(error) = walk.recorder.write_checks(checks).await {
-        diagnostics.push(Diagnostic::warning(error.summary, error.detail));
+        diagnostics.push(Diagnostic::from(error).as_warning());
     }
 }
 

@@ -54,7 +54,7 @@ pub(super) async fn write(
     match derive_and_write(walk, &own_outputs, ending, parents, &unplanned).await {
         Ok(outputs) => Some(outputs),
         Err(e) => {
-            walk.context.report([Diagnostic::error(e.summary, e.detail)]);
+            walk.context.report([Diagnostic::from(e)]);
             Some(own_outputs)
         }
     }
@@ -121,12 +121,12 @@ async fn derive_and_write(
             }
         }
     }
-    Err(RecordError {
-        summary: "The outputs could not be recorded".into(),
-        detail: format!(
+    Err(RecordError::new(
+        "The outputs could not be recorded",
+        format!(
             "Every attempt conflicted with another run. The resources are recorded; run `{PLUMB} apply` again."
         ),
-    })
+    ))
 }
 
 /// The outputs that the records should have after this run.

@@ -17,7 +17,7 @@ use engine_model::record_format::body::{
     Claim, ClaimedAction, ClaimedObject, ProvisionersStanding,
 };
 use engine_transaction::recorder::{Call, NothingMore, Step};
-use language::diagnostics::Diagnostic;
+use language::diagnostics::{Cause, Diagnostic};
 use language::module::{Provisioner, ProvisionerOnFailure, ProvisionerWhen};
 use std::sync::Arc;
 use values::Value;
@@ -112,7 +112,8 @@ impl ApplyWalk {
         };
         let summary = error.summary.clone();
         let span = provisioner.config.missing_item_span();
-        self.context.report([error.at(span).for_address(address.to_string())]);
+        self.context
+            .report([error.because(Cause::Provisioner).at(span).for_address(address.to_string())]);
         Err(Unprovisioned::Failed(summary))
     }
 
@@ -280,7 +281,7 @@ impl Target {
         let step = self.walk.members.step(&self.address, false);
         let recorder = &*self.walk.recorder;
         if let Err(e) = self.walk.records.write(recorder, &self.address, step, |_| {}).await {
-            self.fail(&e.summary, e.detail);
+            self.fail_with(e);
         }
         self.fail(
             "Provisioners were interrupted",

@@ -71,7 +71,7 @@ impl Relocation<'_> {
                 continue;
             }
             if let Err(e) = moved {
-                let error = Diagnostic::error(e.summary, e.detail);
+                let error = Diagnostic::from(e);
                 self.context.report([error.for_address(now.to_string())]);
             }
             // The rest of the chain would move to addresses that are still occupied.
@@ -118,7 +118,7 @@ impl Relocation<'_> {
                         None
                     }
                     Err(e) => {
-                        let error = Diagnostic::error(e.summary, e.detail);
+                        let error = Diagnostic::from(e);
                         self.context.report([error.for_address(address.to_string())]);
                         Some(address.clone())
                     }

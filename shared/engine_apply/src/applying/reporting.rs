@@ -2,7 +2,7 @@
 
 use super::ApplyWalk;
 use engine_model::doubts::Doubts;
-use language::diagnostics::Diagnostic;
+use language::diagnostics::{Cause, Diagnostic};
 use std::collections::BTreeSet;
 use values::address::ResourceInstance;
 use values::remedy::PLUMB;
@@ -55,7 +55,11 @@ impl ApplyWalk {
                 && diagnostic.address.as_ref().is_some_and(|address| names.contains(address))
         });
         match first {
-            Some(error) => error.detail = format!("{}\n\n{note}", error.detail).trim_start().into(),
+            Some(error) => {
+                error.detail = format!("{}\n\n{note}", error.detail).trim_start().into();
+                // A report of the store's failure cannot replace the note.
+                error.cause.take_if(|cause| *cause == Cause::StoreOutage);
+            }
             None => diagnostics.push(Diagnostic::error("A failed create was not checked", note)),
         }
         self.context.report_first(diagnostics);

@@ -10,7 +10,6 @@ use engine_evaluate::graph::vertex::Vertex;
 use engine_evaluate::objects::codec::mark_by_schema;
 use engine_evaluate::provider::schemas::resource_schema;
 use engine_model::object::StoredObject;
-use engine_model::object::concealment::mark_stored;
 use engine_model::plan::changes::Action;
 use engine_plan::planner::leading_instance;
 use std::sync::Arc;
@@ -170,5 +169,5 @@ pub(super) fn decoded(
         return None;
     }
     let value = values::json::from_json(stored.attributes.as_bytes(), schema.ty()).ok()?;
-    Some(mark_by_schema(&schema, &mark_stored(&value, &stored.sensitive_paths)))
+    Some(mark_by_schema(&schema, &stored.hidden_paths.mark(&value)))
 }

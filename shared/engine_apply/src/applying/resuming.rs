@@ -14,6 +14,7 @@ use super::target::Target;
 use super::{ApplyWalk, Pass};
 use engine_evaluate::objects::codec::mark_by_configuration;
 use engine_model::durations::{PlannedCall, has_remote_effects};
+use engine_model::object::concealment::HiddenPaths;
 use engine_model::object::{Object, ObjectStatus};
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::record_format::body::{
@@ -292,12 +293,13 @@ impl Target {
         }
         let intent = CreateIntent { started: create.started(), ..claim.intent() };
         let details = CallDetails { create: Some(intent), ..claim.details() };
-        let sensitive = claim.sensitive_paths.iter().filter_map(|path| path.to_path().ok());
+        let sensitive = claim.marks.sensitive_paths.iter().filter_map(|path| path.to_path().ok());
         let announced = Call {
             provider: Some(change.provider.clone()),
-            sensitive_paths: sensitive.collect(),
+            hidden_paths: HiddenPaths { sensitive: sensitive.collect(), concealed: Vec::new() },
+            is_kept: claim.marks.is_kept,
             token: claim.token.clone(),
-            import_identity: details.to_stored(),
+            details,
             ..Call::new(ClaimedObject::Current, ClaimedAction::Create)
         };
         if !self.begin(&announced).await {
@@ -321,32 +323,12 @@ impl Target {
         None
     }
 
-    /// Puts an object in doubt if an earlier release recorded it only because its name matched.
-    /// Returns whether there was one.
-    async fn doubt_found_object(&self, claim: &Claim) -> bool {
-        let current = self.walk.records.get(&self.address).current;
-        let Some(candidate) = claim.found_object(current.as_ref()) else { return false };
-        self.walk.records.drop_current(&self.address);
-        self.doubt(claim, vec![candidate]).await;
-        true
-    }
-
-    /// Fails a change whose object an earlier release recorded before its call had finished.
-    pub(super) async fn fail_unfinished(&self, change: &ResourceInstanceChange) {
-        if let Some(claim) = self.walk.recorder.claim(&self.address)
-            && self.doubt_found_object(&claim).await
-        {
-            return;
-        }
-        match self.recorded().await {
-            Ok(Some(object)) => self.fail_unanswered(change, object).await,
-            Ok(None) => self.is_gone().await,
-            Err(_) => self.walk.leave(),
-        }
-    }
-
     /// Records the object as it is, tainted if it is new, and fails the change.
-    async fn fail_unanswered(&self, change: &ResourceInstanceChange, remote_object: Object) {
+    pub(super) async fn fail_unanswered(
+        &self,
+        change: &ResourceInstanceChange,
+        remote_object: Object,
+    ) {
         let (status, verb) = match change.action {
             Action::Update => (ObjectStatus::Ready, "update"),
             _ => (ObjectStatus::Tainted, "create"),
@@ -380,8 +362,8 @@ impl Target {
     pub(super) async fn doubt(&self, claim: &Claim, candidates: Vec<Candidate>) {
         let recorder = &self.walk.recorder;
         self.walk.members.step(&self.address, false);
-        if let Err(e) = recorder.doubt_with(&self.address, claim, candidates).await {
-            self.fail(&e.summary, e.detail);
+        if let Err(e) = recorder.doubt(&self.address, claim, candidates).await {
+            self.fail_with(e);
         }
         self.walk.members.mark_in_doubt(&self.address);
     }

@@ -13,7 +13,7 @@ use engine_evaluate::objects::codec::{encode, mark_by_schema};
 use engine_evaluate::provider::schemas::resource_schema;
 use engine_model::durations::{Estimate, has_remote_effects};
 use engine_model::environment::stop::Deadline;
-use engine_model::object::{DeposedKey, Object, StoredObject, kept};
+use engine_model::object::{DeposedKey, Object, StoredObject};
 use engine_model::plan::{Plan, PlanMode};
 use engine_model::record_format::body::{
     Candidate, Claim, ClaimedAction, ClaimedObject, SharedAddresses,
@@ -35,8 +35,8 @@ pub(crate) struct Takeover<'a> {
     /// The estimate of the call, if it is a create.
     pub(crate) estimate: Estimate,
     pub(crate) deadline: Option<Deadline>,
-    /// Grants the right to update a found object. `None` if no update may be sent.
-    pub(crate) reservation: Option<&'a dyn Reservation>,
+    /// Grants the right to update a found object.
+    pub(crate) reservation: &'a dyn Reservation,
 }
 
 impl Takeover<'_> {
@@ -82,10 +82,10 @@ impl Takeover<'_> {
         // belong to another owner.
         let was_free = claim.token.is_some() || !settling.is_repeatable(claim);
         let may_update = was_free && plan.mode != PlanMode::RefreshOnly;
-        let reservation = match self.reservation {
-            Some(reservation) if may_update => reservation,
-            _ => return Settlement::doubt(vec![candidate(Objection::NeedsUpdate)]),
-        };
+        if !may_update {
+            return Settlement::doubt(vec![candidate(Objection::NeedsUpdate)]);
+        }
+        let reservation = self.reservation;
         let turns = reservation.turns();
         let held = match take_turns(settling, turns, &finishing).await {
             Ok(held) => held,
@@ -138,10 +138,7 @@ impl Takeover<'_> {
         let null_store = settling.context.working.null_store;
         match encode(settling.configured, settling.schema, &object, null_store) {
             Ok(mut stored) => {
-                let mut claimed = self.in_flight.claim.sensitive_paths.iter();
-                stored.set_kept(
-                    claimed.any(|path| path.to_path().is_ok_and(|path| kept::is_mark(&path))),
-                );
+                stored.set_kept(self.in_flight.claim.marks.is_kept);
                 let mut state = self.in_flight.recorded.clone();
                 super::instance_records::put(
                     &mut state,
@@ -254,7 +251,7 @@ pub(crate) async fn settle(
     };
     let provider = &*provider;
     let configured = provider_address;
-    let prior = takeover.reservation.map_or(&*plan.prior, Reservation::records);
+    let prior = takeover.reservation.records();
     let settling = Settling { context, provider, schema, configured, address, prior };
     match (Destinations::default().check(&settling, claim).await, claim.action) {
         (Err(Unreachable::NotNow(errors)), _) => not_now(errors).into(),
@@ -286,7 +283,7 @@ fn as_claimed(mut object: Object, claim: &Claim) -> Object {
         let dependencies = claim.dependencies.iter().filter_map(|text| addresses.resource(text));
         object.dependencies = dependencies.collect();
         let sensitive: Vec<_> =
-            claim.sensitive_paths.iter().filter_map(|path| path.to_path().ok()).collect();
+            claim.marks.sensitive_paths.iter().filter_map(|path| path.to_path().ok()).collect();
         object.value =
             object.value.mark_paths(sensitive.iter().map(|path| (path, Marks::SENSITIVE)));
         object.create_before_destroy = claim.put_aside.is_some();

@@ -130,8 +130,10 @@ impl Target {
         self.walk.context.report(failure.into_diagnostics(self.body(), self.place(), &shown));
     }
     pub(super) fn fail(&self, summary: &str, detail: String) {
-        let mut diagnostic =
-            Diagnostic::error(summary, detail).for_address(self.address.to_string());
+        self.fail_with(Diagnostic::error(summary, detail));
+    }
+    pub(super) fn fail_with(&self, error: impl Into<Diagnostic>) {
+        let mut diagnostic = error.into().for_address(self.address.to_string());
         if let Some(location) = self.place() {
             diagnostic = diagnostic.at(location);
         }

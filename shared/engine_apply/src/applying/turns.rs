@@ -127,7 +127,7 @@ impl ApplyWalk {
                 }
                 Ok(Err(taken)) => taken,
                 Err(error) => {
-                    self.fail_without_turn(turns, address, &error);
+                    self.fail_without_turn(address, &error);
                     return false;
                 }
             };
@@ -154,15 +154,14 @@ impl ApplyWalk {
         }
     }
 
-    fn fail_without_turn(&self, turns: &Turns, address: &ResourceInstance, error: &EstateError) {
+    fn fail_without_turn(&self, address: &ResourceInstance, error: &EstateError) {
         let detail = format!(
             "The change of {address} takes turns with other applies, but the record of its turn \
              could not be used: {error}.\n\nThe change was not started. Apply again once the \
              store works. A damaged record of a turn can be deleted while no apply is running."
         );
-        let summary = "Could not take a turn".into();
-        let noted = turns.outage.note(error, RecordError { summary, detail });
-        let error = Diagnostic::error(noted.summary, noted.detail);
+        let summary = "Could not take a turn";
+        let error = Diagnostic::from(RecordError::new(summary, detail).note_outage(error));
         self.context.report([error.for_address(address.to_string())]);
         // A commit would turn an earlier invocation's unanswered create into a doubt.
         if self.members.is_begun(address) && self.pass != Pass::Recovery {

@@ -100,7 +100,7 @@ impl Target {
         parents
             .before_update(&self.walk, &self.address, reading)
             .await
-            .map_err(|error| self.fail(&error.summary, error.detail))
+            .map_err(|error| self.fail_with(error))
             .is_ok()
     }
 

@@ -6,7 +6,6 @@ use engine_model::plan::changes::Action;
 use engine_model::plan::clean::{CleanIndex, RefreshScope};
 use engine_model::plan::options::{PlanOptions, Variables};
 use engine_model::plan::{Plan, PlanMode};
-use engine_model::state::State;
 use engine_plan::planner::CleanTracker;
 use engine_transaction::estate::EstateReading;
 use jiff::Timestamp;
@@ -44,23 +43,9 @@ pub struct Skipped {
 impl Context {
     /// Like [`Context::plan`], but skips instances as far as `scope` and `index` allow. Everything
     /// that the plan changes or that its changes read has been read for it, so it is validated and
-    /// applied like any other.
+    /// applied like any other. `reading` also has the writes that left no instance, such as a create
+    /// that failed.
     pub async fn plan_observing(
-        &self,
-        configuration: &Arc<Configuration>,
-        variables: Variables,
-        previous: Arc<State>,
-        options: PlanOptions,
-        scope: RefreshScope,
-        index: CleanIndex,
-    ) -> ObservedPlan {
-        let reading = Arc::new(EstateReading { state: previous, ..EstateReading::default() });
-        self.plan_observing_records(configuration, variables, reading, options, scope, index).await
-    }
-
-    /// Like [`Context::plan_observing`], but also sees the writes that left no instance, such as a
-    /// create that failed.
-    pub async fn plan_observing_records(
         &self,
         configuration: &Arc<Configuration>,
         variables: Variables,

@@ -45,25 +45,7 @@ impl ProviderSettler {
 
 #[async_trait]
 impl Settler for ProviderSettler {
-    async fn settle(&self, in_flight: &InFlight) -> Settled {
-        self.take_over(in_flight, None).await.settled
-    }
-
-    async fn settle_and_finish(
-        &self,
-        in_flight: &InFlight,
-        reservation: &dyn Reservation,
-    ) -> Settlement {
-        self.take_over(in_flight, Some(reservation)).await
-    }
-}
-
-impl ProviderSettler {
-    async fn take_over(
-        &self,
-        in_flight: &InFlight,
-        reservation: Option<&dyn Reservation>,
-    ) -> Settlement {
+    async fn settle(&self, in_flight: &InFlight, reservation: &dyn Reservation) -> Settlement {
         let ty = &in_flight.address.resource.ty;
         let estimate = match in_flight.claim.intent().estimate {
             Some(claimed) => self.estimator.estimate_as_claimed(ty, claimed),

@@ -4,6 +4,7 @@ use crate::harness::{Fixed, TestEstate, memory};
 use engine_model::plan::PlanMode;
 use engine_model::plan::clean::{CleanIndex, RefreshScope};
 use engine_model::plan::options::{PlanOptions, Variables};
+use engine_transaction::estate::EstateReading;
 use providers::{
     ApplyResourceRequest, PlanResourceRequest, ProviderSchema, ReadResourceRequest, Response,
 };
@@ -52,7 +53,8 @@ async fn is_skipped(ty: &'static str) -> bool {
     let plan = |index| {
         let variables = Variables::default();
         let options = PlanOptions::default();
-        context.plan_observing(&configuration, variables, state.clone(), options, scope, index)
+        let reading = Arc::new(EstateReading { state: state.clone(), ..EstateReading::default() });
+        context.plan_observing(&configuration, variables, reading, options, scope, index)
     };
     let first = Box::pin(plan(CleanIndex::default())).await;
     let second = Box::pin(plan(first.observed)).await;

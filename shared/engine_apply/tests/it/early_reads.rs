@@ -5,6 +5,7 @@ use crate::harness::{TestEstate, memory};
 use engine_model::plan::PlanMode;
 use engine_model::plan::clean::{CleanIndex, RefreshScope};
 use engine_model::plan::options::{PlanOptions, Variables};
+use engine_transaction::estate::EstateReading;
 use proptest::prelude::*;
 use providers::limits::{CallLimit, CallLimits, RefreshConcurrency};
 use std::num::{NonZeroU32, NonZeroUsize};
@@ -221,7 +222,7 @@ async fn observe(
         Box::pin(context.plan_observing(
             &configuration,
             variables,
-            state.clone(),
+            Arc::new(EstateReading { state: state.clone(), ..EstateReading::default() }),
             options,
             scope,
             index,

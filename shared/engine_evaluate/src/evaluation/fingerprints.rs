@@ -2,6 +2,7 @@
 
 use engine_model::hashing::HashMap;
 use engine_model::locking::{read, write};
+use engine_model::object::concealment::HiddenPaths;
 use engine_model::plan::clean::Fingerprint;
 use engine_model::saved_plan::ENGINE_VERSION;
 use sha2::{Digest, Sha256};
@@ -27,7 +28,7 @@ impl Fields {
         if value.deep_marks().is_ephemeral() {
             return None;
         }
-        let sensitive = engine_model::object::concealment::stored_paths(value.marked_paths());
+        let sensitive = HiddenPaths::from_value(value).to_list();
         self.add(to_msgpack(&value.unmark_deep(), ty).ok()?).add(sensitive.len().to_string());
         for path in sensitive {
             self.add(path.to_string());

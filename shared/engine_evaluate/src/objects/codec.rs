@@ -2,6 +2,7 @@
 
 use crate::change_rules::{assert_write_only_null, without_write_only};
 use crate::provider::diagnostics::{CallFailure, accepted, in_body};
+use engine_model::object::concealment::HiddenPaths;
 use engine_model::object::terraform_data::NullStore;
 use engine_model::object::undeclared::without_undeclared;
 use engine_model::object::{Object, StoredIdentity, StoredObject, concealment, terraform_data};
@@ -12,7 +13,7 @@ use providers::{
 };
 use std::sync::Arc;
 use values::address::{ProviderConfigAddress, ResourceInstance, ResourceMode};
-use values::{Marks, Path, Value};
+use values::{Marks, Value};
 
 /// An object with any warnings, or the errors that kept it from being decoded.
 pub type Decoded = Result<(Object, Vec<Diagnostic>), Vec<Diagnostic>>;
@@ -32,16 +33,14 @@ pub fn mark_by_configuration(schema: &TypedSchema, config: &Value, value: &Value
     mark_by_schema(schema, &terraform_data::conceal_stored_secret(schema, config, marked))
 }
 
-/// The [stored paths](concealment::stored_paths) of a value, except those that its schema makes
-/// sensitive.
-pub fn paths_beyond_schema(schema: &TypedSchema, value: &Value) -> Vec<Path> {
-    if value.deep_marks().is_empty() {
-        return Vec::new();
+/// The hidden paths of a value, except those that its schema makes sensitive.
+pub fn paths_beyond_schema(schema: &TypedSchema, value: &Value) -> HiddenPaths {
+    let mut hidden = HiddenPaths::from_value(value);
+    if !hidden.sensitive.is_empty() {
+        let by_schema = schema.block.sensitive_paths(&value.unmark_deep());
+        hidden.sensitive.retain(|path| !by_schema.contains(path));
     }
-    let by_schema = schema.block.sensitive_paths(&value.unmark_deep());
-    let mut paths = concealment::stored_paths(value.marked_paths());
-    paths.retain(|path| !by_schema.contains(path));
-    paths
+    hidden
 }
 
 /// Decodes a stored object; one that does not fit the schema is [upgraded](upgrade) first.
@@ -193,12 +192,13 @@ pub fn encode(
         provider: provider.clone(),
         schema_version: schema.version,
         attributes: attributes.into(),
-        sensitive_paths: paths_beyond_schema(schema, &object.value),
+        hidden_paths: paths_beyond_schema(schema, &object.value),
         identity: object.identity.clone(),
         private: object.private.clone(),
         dependencies: object.dependencies.clone(),
         create_before_destroy: object.create_before_destroy,
         prevent_destroy: object.prevent_destroy,
+        is_kept: false,
         status: object.status,
     })
 }

@@ -4,55 +4,93 @@
 //! The mark only affects display. Equality of values ignores it, and code that tests marks to
 //! decide what to plan or apply must ignore it too.
 
-use super::kept;
+use crate::hashing::HashSet;
 use std::collections::BTreeSet;
 use values::{Marks, Path, PathStep, Value};
 
-/// The first step of a path that is concealed instead of sensitive, in a list that holds both
-/// kinds. No attribute has this name, so a release that does not know the mark ignores the path.
-/// Records store the two kinds separately.
-pub(crate) const CONCEALED_STEP: &str = "(concealed)";
+/// The first step of a concealed path in [`HiddenPaths::to_list`]. No attribute has this name.
+const CONCEALED_STEP: &str = "(concealed)";
 /// A shorter secret is recognized only as a whole string, because it would be found inside
 /// unrelated words.
 const MIN_SUBSTRING_LENGTH: usize = 6;
 
-/// Encodes a value's marked paths as one list, for stored objects and saved plans.
-pub fn stored_paths(marked: impl IntoIterator<Item = (Path, Marks)>) -> Vec<Path> {
-    let mut sensitive = Vec::new();
-    let mut concealed = Vec::new();
-    for (path, marks) in marked {
-        if marks.is_sensitive() {
-            sensitive.push(path.clone());
+/// The paths of a value that people must not see.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct HiddenPaths {
+    /// Paths that are sensitive in Terraform's sense.
+    pub sensitive: Vec<Path>,
+    /// Paths that are only hidden from people, because they came from a sensitive output of another
+    /// state.
+    pub concealed: Vec<Path>,
+}
+
+impl HiddenPaths {
+    pub fn from_value(value: &Value) -> HiddenPaths {
+        let mut hidden = HiddenPaths::default();
+        if value.deep_marks().is_empty() {
+            return hidden;
         }
-        if marks.contains(Marks::CONCEALED) {
+        for (path, marks) in value.marked_paths() {
+            if marks.is_sensitive() {
+                hidden.sensitive.push(path.clone());
+            }
+            if marks.contains(Marks::CONCEALED) {
+                hidden.concealed.push(path);
+            }
+        }
+        hidden
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.sensitive.is_empty() && self.concealed.is_empty()
+    }
+
+    /// Whether `path` is one of these paths, or is below one.
+    pub fn hides(&self, path: &Path) -> bool {
+        self.sensitive.iter().chain(&self.concealed).any(|hidden| path.starts_with(hidden))
+    }
+
+    /// Marks these paths in `value`.
+    pub fn mark(&self, value: &Value) -> Value {
+        let sensitive = self.sensitive.iter().map(|path| (path, Marks::SENSITIVE));
+        let concealed = self.concealed.iter().map(|path| (path, Marks::CONCEALED));
+        value.mark_paths(sensitive.chain(concealed))
+    }
+
+    /// Adds the paths that only `other` has.
+    pub fn add(&mut self, other: &HiddenPaths) {
+        add_missing(&mut self.sensitive, &other.sensitive);
+        add_missing(&mut self.concealed, &other.concealed);
+    }
+
+    /// Both kinds as one list, which is how saved plans and fingerprints store them.
+    pub fn to_list(&self) -> Vec<Path> {
+        let mut list = self.sensitive.clone();
+        for path in &self.concealed {
             let prefix = PathStep::Attribute(CONCEALED_STEP.into());
-            concealed.push(Path([prefix].into_iter().chain(path.0).collect()));
+            list.push(Path([prefix].into_iter().chain(path.0.iter().cloned()).collect()));
         }
+        list
     }
-    sensitive.extend(concealed);
-    sensitive
-}
 
-/// Decodes one entry of a list of stored paths.
-pub fn marked_path(stored: &Path) -> (Path, Marks) {
-    match stored.0.split_first() {
-        Some((PathStep::Attribute(name), rest)) if &**name == CONCEALED_STEP => {
-            (Path(rest.to_vec()), Marks::CONCEALED)
+    /// The inverse of [`HiddenPaths::to_list`].
+    pub(crate) fn from_list(list: Vec<Path>) -> HiddenPaths {
+        let mut hidden = HiddenPaths::default();
+        for path in list {
+            match path.0.split_first() {
+                Some((PathStep::Attribute(name), rest)) if &**name == CONCEALED_STEP => {
+                    hidden.concealed.push(Path(rest.to_vec()));
+                }
+                _ => hidden.sensitive.push(path),
+            }
         }
-        _ if kept::is_mark(stored) => (stored.clone(), Marks::NONE),
-        _ => (stored.clone(), Marks::SENSITIVE),
+        hidden
     }
 }
 
-/// Whether a stored path is sensitive in Terraform's sense.
-pub fn is_sensitive_path(stored: &Path) -> bool {
-    marked_path(stored).1.is_sensitive()
-}
-
-/// Adds the marks of a list of stored paths.
-pub fn mark_stored(value: &Value, stored: &[Path]) -> Value {
-    let marked: Vec<_> = stored.iter().map(marked_path).collect();
-    value.mark_paths(marked.iter().map(|(path, marks)| (path, *marks)))
+fn add_missing(paths: &mut Vec<Path>, more: &[Path]) {
+    let known: HashSet<Path> = paths.iter().cloned().collect();
+    paths.extend(more.iter().filter(|path| !known.contains(*path)).cloned());
 }
 
 fn has_concealed(value: &Value) -> bool {

@@ -1,26 +1,15 @@
 //! The mark of a *kept* object, which is forgotten instead of deleted even after its block is gone.
 //! OpenTofu stores it as `skip_destroy`.
 //!
-//! The released structs cannot grow, so in memory the mark is an entry of an object's stored paths.
-//! Records and state files have a field for it. A kept object also has `prevent_destroy`, so that a
-//! release that does not know the mark refuses to delete it.
+//! A kept object also has `prevent_destroy`, so that a program that does not know the mark refuses
+//! to delete it.
 
 use super::StoredObject;
 use std::fmt;
-use values::{Path, PathStep};
 
-/// The only step of the mark's path. No attribute has this name.
+/// Claims and saved plans have no field for the mark. They store it as a sensitive path with this
+/// one step. No attribute has this name.
 pub(crate) const KEPT_STEP: &str = "(kept)";
-
-/// The entry that marks an object as kept in a list of stored paths.
-pub fn mark() -> Path {
-    Path::attribute(KEPT_STEP)
-}
-
-/// Whether an entry of a list of stored paths is that mark.
-pub fn is_mark(stored: &Path) -> bool {
-    matches!(&*stored.0, [PathStep::Attribute(name)] if &**name == KEPT_STEP)
-}
 
 /// A stored setting that keeps an object from being deleted after its block is gone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,7 +25,7 @@ impl Guard {
     }
 
     pub fn from_object(object: &StoredObject) -> Option<Guard> {
-        Guard::new(object.prevent_destroy, object.is_kept())
+        Guard::new(object.prevent_destroy, object.is_kept)
     }
 }
 
@@ -50,32 +39,14 @@ impl fmt::Display for Guard {
 }
 
 impl StoredObject {
-    /// Whether the object is marked as kept.
-    pub fn is_kept(&self) -> bool {
-        self.sensitive_paths.iter().any(is_mark)
-    }
-
     /// Sets or removes the mark. Removing it leaves `prevent_destroy` as it is.
     pub fn set_kept(&mut self, is_kept: bool) {
-        self.sensitive_paths.retain(|path| !is_mark(path));
-        if is_kept {
-            self.sensitive_paths.push(mark());
-            self.prevent_destroy = true;
-        }
+        self.is_kept = is_kept;
+        self.prevent_destroy |= is_kept;
     }
 
     /// Whether the object has `prevent_destroy` because its block had it.
     pub fn is_protected(&self) -> bool {
-        self.prevent_destroy && !self.is_kept()
-    }
-
-    /// The stored paths that are sensitive or concealed.
-    pub fn hidden_paths(&self) -> impl Iterator<Item = &Path> {
-        self.sensitive_paths.iter().filter(|path| !is_mark(path))
-    }
-
-    /// Whether any stored path is sensitive or concealed.
-    pub fn has_hidden_paths(&self) -> bool {
-        self.hidden_paths().next().is_some()
+        self.prevent_destroy && !self.is_kept
     }
 }

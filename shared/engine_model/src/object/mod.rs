@@ -5,6 +5,7 @@ pub mod kept;
 pub mod terraform_data;
 pub mod undeclared;
 
+use concealment::HiddenPaths;
 use providers::TypedSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -12,7 +13,7 @@ use std::sync::Arc;
 use terraform_data::outputs_to_hide;
 use values::address::{ConfigResource, ProviderConfigAddress};
 use values::schema::Block;
-use values::{Marks, Path, Value};
+use values::{Marks, Value};
 
 /// One remote object of a resource instance: stored form, before its provider's schema is known.
 #[derive(Clone, Debug, PartialEq)]
@@ -23,11 +24,8 @@ pub struct StoredObject {
     pub schema_version: u64,
     /// The attributes as JSON, in the form of that schema.
     pub attributes: Arc<str>,
-    /// Paths that are sensitive because of the values they came from, and not because of the
-    /// schema. Paths that are only hidden from people, because they came from a sensitive output of
-    /// another state, start with the step `(concealed)`. The path `(kept)` names no attribute: it
-    /// marks an object that is forgotten instead of deleted.
-    pub sensitive_paths: Vec<Path>,
+    /// Paths that are hidden because of the values they came from, and not because of the schema.
+    pub hidden_paths: HiddenPaths,
     /// The remote object's identity, if the provider returns one.
     pub identity: Option<StoredIdentity>,
     /// The provider's private data.
@@ -38,6 +36,9 @@ pub struct StoredObject {
     pub create_before_destroy: bool,
     /// Whether `prevent_destroy` was set when it was last written.
     pub prevent_destroy: bool,
+    /// Whether it is [forgotten instead of deleted](kept). Change it with
+    /// [`StoredObject::set_kept`].
+    pub is_kept: bool,
     /// Whether it is ready, tainted or incomplete.
     pub status: ObjectStatus,
 }
@@ -49,7 +50,7 @@ impl StoredObject {
     pub fn marked(&self, value: &Value, schema: &Block) -> Value {
         let value = value.unmark_deep();
         let by_schema = schema.sensitive_paths(&value);
-        let value = concealment::mark_stored(&value, &self.sensitive_paths);
+        let value = self.hidden_paths.mark(&value);
         value.mark_paths(by_schema.iter().map(|path| (path, Marks::SENSITIVE)))
     }
 

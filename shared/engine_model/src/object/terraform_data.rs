@@ -100,16 +100,6 @@ pub fn has_all_attributes(object: &Value) -> bool {
     names.is_some_and(|(members, declared)| members.keys().eq(declared.keys()))
 }
 
-/// An object of an earlier release, with a null `store`.
-pub(crate) fn with_null_store(object: &Value) -> Value {
-    let Some((members, block)) = object.as_map().zip(SCHEMA.block.blocks.get(STORE)) else {
-        return if object.is_null() { SCHEMA.null() } else { object.clone() };
-    };
-    let mut members = members.clone();
-    members.entry(STORE.into()).or_insert_with(|| block.empty_value());
-    Value::object(members).with_marks(object.marks())
-}
-
 fn in_store(name: &str) -> Path {
     Path::attribute(STORE).child(PathStep::Attribute(name.into()))
 }

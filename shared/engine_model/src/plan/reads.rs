@@ -53,11 +53,6 @@ fn same_step(a: &PathStep, b: &PathStep) -> bool {
 }
 
 impl LookedAt {
-    /// Whether only the instance's existence was read.
-    pub fn is_existence(&self) -> bool {
-        matches!(self, LookedAt::Paths(paths) if paths.is_empty())
-    }
-
     /// Whether values of the instance affect planned changes, so that they are compared with the
     /// remote object.
     pub fn is_compared(&self) -> bool {

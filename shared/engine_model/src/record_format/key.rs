@@ -191,17 +191,8 @@ impl EstateKeys {
         Key::new(format!("{}/r/c/results", self.root))
     }
     /// A run's result that could not be written to its instance's record.
-    pub fn new_stray(&self, address: &ResourceInstance, run: &RunId) -> Result<Key, StoreError> {
-        Key::new(self.new_strays(address) + &encode(run.as_str()))
-    }
-    /// The key that releases before 0.1.4 gave such a result. It is still read.
-    ///
-    /// # Errors
-    /// As [`EstateKeys::estate`].
     pub fn stray(&self, address: &ResourceInstance, run: &RunId) -> Result<Key, StoreError> {
-        let address = encode(&address.to_string());
-        let run = encode(run.as_str());
-        Key::new(format!("{}/r/s/{address}/{run}", self.root))
+        Key::new(self.strays(address) + &encode(run.as_str()))
     }
     /// The transaction of a plan.
     ///
@@ -283,12 +274,8 @@ impl EstateKeys {
     }
     /// The prefix of an instance's strays. The folder is a digest, because an IAM pattern for the
     /// names of estates also matches every folder below them.
-    pub fn new_strays(&self, address: &ResourceInstance) -> String {
-        format!("{}{}/", self.all_strays(), hex::encode(Sha256::digest(address.to_string())))
-    }
-    /// The prefix of an instance's strays from releases before 0.1.4.
     pub fn strays(&self, address: &ResourceInstance) -> String {
-        format!("{}/r/s/{}/", self.root, encode(&address.to_string()))
+        format!("{}{}/", self.all_strays(), hex::encode(Sha256::digest(address.to_string())))
     }
     /// The prefix of the journals.
     pub fn journals(&self) -> String {

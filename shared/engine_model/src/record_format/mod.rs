@@ -4,3 +4,4 @@
 
 pub mod body;
 pub mod key;
+pub mod upgrade;

@@ -2,6 +2,7 @@
 
 use crate::environment::identifiers::RunId;
 use crate::record_format::body::{Phase, TransactionBody};
+use crate::saved_plan::upgrade::COMPATIBLE_ENGINES;
 use crate::saved_plan::{
     AuthenticatedPlan, LockedProvider, PlanVerifier, SavedPlan, SigningError, UnverifiedPlan,
 };
@@ -71,10 +72,6 @@ pub async fn authenticate(
 fn reject(message: impl Into<String>) -> Verdict {
     Verdict::reject(Stage::Authenticity, RejectCode::Unauthentic, message)
 }
-
-/// The earlier engines whose plans this one is tested to apply. Releases 0.1.0 to 0.1.2 all
-/// recorded the same version.
-const COMPATIBLE_ENGINES: [&str; 2] = ["0.1.0", "0.1.3"];
 
 fn engine(plan: &SavedPlan, facts: &AuthenticityFacts<'_>) -> Option<Verdict> {
     if *plan.engine == *facts.engine || COMPATIBLE_ENGINES.contains(&&*plan.engine) {

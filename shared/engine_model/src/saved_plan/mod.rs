@@ -13,6 +13,7 @@ pub mod inputs;
 mod planned_commands;
 mod planned_commit;
 mod signing;
+pub mod upgrade;
 
 pub use change_digest::ChangeDigest;
 pub use container::{EncodedPlan, UnsignedPlan};

@@ -31,7 +31,7 @@ impl PlannedCommit {
         bundle.files.insert(BUNDLED_PATH.into(), json.into());
     }
 
-    /// `None` if the plan was made outside a repository, or by an earlier release.
+    /// `None` if the plan names no commit, as when it was made outside a repository.
     pub fn from_plan(plan: &SavedPlan) -> Option<PlannedCommit> {
         serde_json::from_slice(plan.bundle.files.get(BUNDLED_PATH)?).ok()
     }

@@ -126,7 +126,7 @@ impl InstanceState {
             Some(key) => self.deposed.get(key),
             None => self.current.as_ref(),
         };
-        object.is_some_and(StoredObject::is_kept)
+        object.is_some_and(|object| object.is_kept)
     }
     /// Whether both consist of the same objects, versions and revisions aside.
     pub fn same_objects(&self, other: &InstanceState) -> bool {

@@ -3,6 +3,8 @@ use super::{FORMAT, POINTER_NAME, POINTER_TYPE, check_results, legacy_providers}
 use crate::foreign_fields::{
     Described, Fields, ForeignFields, ObjectFields, digest, take_newer_attributes,
 };
+use crate::object::concealment::HiddenPaths;
+use crate::object::kept::KEPT_STEP;
 use crate::object::terraform_data::{self, add_null_store};
 use crate::object::{DeposedKey, ObjectStatus, StoredIdentity, StoredObject};
 use crate::record_format::body::SharedAddresses;
@@ -272,13 +274,16 @@ fn read_object(
         attributes: identity.0.to_string().into(),
     });
     let paths = form.sensitive_attributes.into_iter().map(read_path);
+    let mut sensitive: Vec<Path> = paths
+        .collect::<Option<_>>()
+        .ok_or_else(|| damaged("the path of a sensitive attribute cannot be read"))?;
+    // Only `skip_destroy` marks an object of a state file as kept.
+    sensitive.retain(|path| *path != Path::attribute(KEPT_STEP));
     let mut object = StoredObject {
         provider,
         schema_version: form.schema_version,
         attributes,
-        sensitive_paths: paths
-            .collect::<Option<_>>()
-            .ok_or_else(|| damaged("the path of a sensitive attribute cannot be read"))?,
+        hidden_paths: HiddenPaths { sensitive, concealed: Vec::new() },
         identity,
         private: STANDARD
             .decode(&form.private)
@@ -290,6 +295,7 @@ fn read_object(
         create_before_destroy: form.create_before_destroy,
         // State files do not store this.
         prevent_destroy: false,
+        is_kept: false,
         status: match form.status.as_str() {
             "" => ObjectStatus::Ready,
             "tainted" => ObjectStatus::Tainted,

@@ -3,7 +3,6 @@ use super::{FORMAT, check_results};
 use crate::foreign_fields::{
     Fields, ForeignFields, InstanceFields, digest, restore, take_newer_attributes,
 };
-use crate::object::concealment::is_sensitive_path;
 use crate::object::terraform_data::{self, remove_null_store};
 use crate::object::{ObjectStatus, StoredObject};
 use crate::state::State;
@@ -140,7 +139,7 @@ fn instance_form(
     object: &StoredObject,
 ) -> Result<InstanceForm, JsonError> {
     let identity = object.identity.as_ref();
-    let paths = object.sensitive_paths.iter().filter(|path| is_sensitive_path(path)).map(path_form);
+    let paths = object.hidden_paths.sensitive.iter().map(path_form);
     Ok(InstanceForm {
         index_key: match key {
             InstanceKey::None => None,
@@ -163,7 +162,7 @@ fn instance_form(
         private: STANDARD.encode(&object.private),
         dependencies: object.dependencies.iter().map(ToString::to_string).collect(),
         create_before_destroy: object.create_before_destroy,
-        skip_destroy: object.is_kept(),
+        skip_destroy: object.is_kept,
         plumbline_null_store: false,
     })
 }

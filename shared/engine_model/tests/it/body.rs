@@ -1,3 +1,4 @@
+use engine_model::object::concealment::HiddenPaths;
 use engine_model::object::{ObjectStatus, StoredObject};
 use engine_model::record_format::body::{
     BodyError, EstateBody, InstanceBody, ObjectBody, OutputBody, RecordKind, TransactionBody,
@@ -70,7 +71,7 @@ fn deeply_nested_attributes_need_no_stack() {
 #[test]
 fn objects_come_back_as_they_were() {
     let mut object = object("i-1");
-    object.sensitive_paths.push(values::Path(vec![
+    object.hidden_paths.sensitive.push(values::Path(vec![
         PathStep::Attribute("tags".into()),
         PathStep::Key("team".into()),
         PathStep::Index(3),
@@ -86,8 +87,7 @@ fn objects_come_back_as_they_were() {
 #[test]
 fn concealed_paths_are_stored_apart_from_sensitive_ones() {
     let mut object = object("i-1");
-    let steps = ["(concealed)", "name"].map(|name| PathStep::Attribute(name.into()));
-    object.sensitive_paths.push(values::Path(steps.into()));
+    object.hidden_paths.concealed.push(values::Path::attribute("name"));
     let text = serde_json::to_string(&ObjectBody::from_object(&key(), &object).unwrap()).unwrap();
     let paths =
         r#""sensitive_paths":[[{"attribute":"id"}]],"concealed_paths":[[{"attribute":"name"}]]"#;
@@ -134,7 +134,10 @@ fn stored() -> impl Strategy<Value = StoredObject> {
             attributes: serde_json::json!({ "text": text }).to_string().into(),
             private: private.into(),
             schema_version: version,
-            sensitive_paths: vec![values::Path::attribute(text)],
+            hidden_paths: HiddenPaths {
+                sensitive: vec![values::Path::attribute(text)],
+                concealed: Vec::new(),
+            },
             dependencies: [address(&format!("data.test_thing.{name}")).config()].into(),
             prevent_destroy: flag,
             status: match status {

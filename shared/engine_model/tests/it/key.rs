@@ -45,6 +45,7 @@ fn keys_are_laid_out_below_prefix_and_estate() {
     let run = RunId::from_stored("r1");
     assert_eq!(keys.kind(&keys.checks().unwrap()), Some(KeyKind::Checks));
     assert_eq!(keys.kind(&keys.stray(&address, &run).unwrap()), Some(KeyKind::Stray));
+    assert_eq!(keys.kind(&test_estates::old_stray(&keys, &address, &run)), Some(KeyKind::Stray));
     assert_eq!(keys.estate().unwrap().as_str(), "a/b/_50rod/estate");
     let plan = PlanId::from_stored("p1");
     assert_eq!(keys.transaction(&plan).unwrap().as_str(), "a/b/_50rod/t/p1");

@@ -1,11 +1,10 @@
 use engine_model::plan::actions::{
-    ActionInvocation, ActionInvocations, InvocationTrigger, LifecycleTrigger,
+    ActionInvocation, ActionInvocations, ActionOnFailure, Cause, TriggerEvent, Triggered,
 };
 use engine_model::saved_plan::{
     Bundle, ENGINE_VERSION, FORMAT, HmacKey, PlanVerifier, SavedPlan, SavedPlanError,
     UnverifiedPlan,
 };
-use language::module::ActionEvent;
 use proptest::prelude::*;
 use std::sync::Arc;
 use test_estates::{address, provider};
@@ -82,11 +81,11 @@ async fn every_cut_and_every_flipped_bit_is_one_clear_error() {
     }
 }
 
-fn invocation(trigger: InvocationTrigger) -> ActionInvocation {
+fn invocation(cause: Cause) -> ActionInvocation {
     ActionInvocation {
         address: "module.m[\"k\"].action.test_act.a[0]".parse().unwrap(),
         provider: provider(),
-        trigger,
+        cause,
         config: Value::object([
             ("name", Value::unknown(Type::String)),
             ("secret", Value::string("s").sensitive()),
@@ -97,13 +96,15 @@ fn invocation(trigger: InvocationTrigger) -> ActionInvocation {
 #[test]
 fn actions_come_back_as_they_were() {
     let mut plan = plan();
-    let trigger = LifecycleTrigger {
+    let trigger = Triggered {
         resource: address("test_thing.a"),
-        event: ActionEvent::AfterUpdate,
+        event: TriggerEvent::AfterUpdate,
         block: 1,
         position: 2,
+        on_failure: ActionOnFailure::Halt,
+        is_conditional: false,
     };
-    let triggers = [InvocationTrigger::Command, InvocationTrigger::Lifecycle(trigger)];
+    let triggers = [Cause::Command { caller: None }, Cause::Change(trigger)];
     plan.plan.changes.actions = ActionInvocations {
         all: triggers.map(invocation).into(),
         schemas: [((ProviderAddress::implied("test"), "test_act".into()), Arc::new(schema()))]

@@ -55,9 +55,9 @@ fn state(object: StoredObject) -> State {
 fn a_record_has_fields_for_concealed_paths_and_for_a_kept_object() {
     let fields = format!("{PATHS}{KEPT}");
     let kept = object(&fields);
-    assert!(kept.is_kept() && !kept.is_protected());
+    assert!(kept.is_kept && !kept.is_protected());
     assert_eq!(written(&kept), record(&fields));
-    assert!(!object(PATHS).is_kept());
+    assert!(!object(PATHS).is_kept);
     assert_eq!(written(&object(PATHS)), record(PATHS));
 }
 
@@ -94,7 +94,7 @@ fn a_claim_and_its_doubt_store_the_mark_as_the_last_sensitive_path() {
 
     // A program that does not know the mark copies it to the object's paths.
     let copied = format!("{paths},");
-    assert!(object(&copied).is_kept());
+    assert!(object(&copied).is_kept);
     assert_eq!(json(&body(&copied)), expected);
 }
 
@@ -116,7 +116,7 @@ fn a_state_file_has_skip_destroy_and_only_the_sensitive_paths() {
     );
     let read = state_file::read(&file).unwrap();
     let read = read.instances[&address("test_thing.a")].current.as_ref().unwrap();
-    assert!(read.is_kept() && read.prevent_destroy);
+    assert!(read.is_kept && read.prevent_destroy);
 }
 
 fn causes() -> Vec<Cause> {
@@ -154,7 +154,7 @@ async fn a_saved_plan_keeps_its_bytes_for_marks_and_for_the_causes_of_actions() 
         saved.plan.changes.actions.all.push(ActionInvocation {
             address: "action.test_act.a".parse().unwrap(),
             provider: provider(),
-            trigger: cause.into(),
+            cause,
             config: Value::tuple(marked.clone()),
         });
     }

@@ -137,7 +137,7 @@ fn digest_invocation(
     let context = tracer.context;
     let triggered = invocation.triggered();
     // The plan has all arguments of an action around a deletion.
-    if triggered.as_ref().is_some_and(|triggered| triggered.event.is_destroy()) {
+    if triggered.is_some_and(|triggered| triggered.event.is_destroy()) {
         return None;
     }
     let address = &invocation.address;
@@ -149,7 +149,7 @@ fn digest_invocation(
     let site = ExpressionSite { this: caller.as_ref(), ..site };
     let mut parts = arguments(tracer, site, &block.config, &schema.block, &invocation.config)?;
     if let Some(triggered) = triggered.filter(|triggered| triggered.is_conditional) {
-        let digest = digest_condition(tracer, &triggered, caller.as_ref())?;
+        let digest = digest_condition(tracer, triggered, caller.as_ref())?;
         parts.insert("action_trigger.condition".to_owned(), digest);
     }
     Some(parts)

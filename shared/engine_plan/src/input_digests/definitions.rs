@@ -52,9 +52,7 @@ pub(super) fn output_definitions(
                 let value = definitions.residual(&ModuleInstance::root(), part);
                 let header = if output.sensitive { "sensitive" } else { "" };
                 let digest = Digest::new(header, [definitions.digester.digest(&value)]);
-                digest.0[..16]
-                    .iter()
-                    .fold(String::new(), |text, byte| text + &format!("{byte:02x}"))
+                hex::encode(&digest.0[..16])
             })
         };
         let planned = digest(&without_data);
@@ -84,7 +82,7 @@ enum Part {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum DataSources {
-    /// As in the digests of earlier releases, with which plans must stay comparable.
+    /// Every recorded definition has this digest, so it can always be compared.
     ByAddress,
     WithArguments,
 }

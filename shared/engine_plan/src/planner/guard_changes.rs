@@ -45,7 +45,7 @@ fn line(
     let before = Guard::from_object(recorded);
     let after = Guard::new(
         is_protected_after_apply(configuration, address, refreshed),
-        is_marked_after_apply(configuration, address, recorded.is_kept()),
+        is_marked_after_apply(configuration, address, recorded.is_kept),
     );
     match (before, after) {
         _ if before == after => None,

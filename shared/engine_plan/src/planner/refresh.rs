@@ -97,7 +97,7 @@ pub(crate) async fn refresh(
         return Some(Refreshed { recorded, now });
     }
     let mut refreshed = read_object(walk, provider, schema, address, deposed, recorded).await?;
-    if stored.has_hidden_paths()
+    if !stored.hidden_paths.is_empty()
         && let Some(now) = &mut refreshed.now
     {
         now.value = stored.marked(&now.value, &schema.block);

@@ -337,7 +337,7 @@ impl ObjectReader<'_> {
         }
         let mut now = read_object(walk, provider, schema, address, key, seen.clone()).await?.now;
         if let Some((now, stored)) = now.as_mut().zip(stored)
-            && stored.has_hidden_paths()
+            && !stored.hidden_paths.is_empty()
         {
             now.value = stored.marked(&now.value, &schema.block);
         }

@@ -157,7 +157,7 @@ pub fn conceal_unless_recorded<'r>(
 /// copy secrets into blocks and computed attributes, also from other resources. If the record has a
 /// sensitive path, nothing is shown.
 fn concealed(value: &Value, record: Option<(&StoredObject, &Block)>) -> Value {
-    let (plain, schema) = record.filter(|(object, _)| !object.has_hidden_paths()).unzip();
+    let (plain, schema) = record.filter(|(object, _)| object.hidden_paths.is_empty()).unzip();
     let Some((recorded, schema)) =
         plain.and_then(|object| json::decode(object.attributes.as_bytes()).ok()).zip(schema)
     else {

@@ -47,8 +47,12 @@ async fn an_estate_that_arrives_without_an_apply_has_a_snapshot() {
     apply(&source.estate(1), "p1", 0..20).await;
     let state = plan(&source.estate(2)).await.state;
     let by = Principal::from_stored("ada");
-    migrated.estate(3).take_over(&state, "file", &by).await.unwrap();
-    pushed.estate(4).push(&state, "file", &by, PushRules::Checked).await.unwrap();
+    migrated.estate(3).take_over(&state, &Default::default(), "file", &by).await.unwrap();
+    pushed
+        .estate(4)
+        .push(&state, &Default::default(), "file", &by, PushRules::Checked)
+        .await
+        .unwrap();
     source.estate(5).copy_to(&copied.estate(6)).await.unwrap();
     for arrived in [migrated, pushed, copied] {
         let reading = arrived.estate(7).read().await.unwrap();

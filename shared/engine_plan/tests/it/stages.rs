@@ -19,6 +19,7 @@ use engine_transaction::transaction::{Member, Others, Transaction, members};
 use records::{CountingStore, MemoryStore, RecordStore};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use test_estates::old_stray;
 use test_estates::plans::{change, file, key, plan};
 use test_estates::{
     DAY, NOW, address, clock, estate, estate_with, executing, instance, request, undecided,
@@ -274,7 +275,7 @@ async fn claims_doubts_and_strays_of_others_reject() {
     let verdict = one(patch("doubt", doubt).await);
     rejects(&verdict, RejectCode::InDoubt, "plumb adopt 'test_thing.a' ID`");
     patch("doubt", serde_json::Value::Null).await;
-    let stray = estate.keys().stray(&address("test_thing.a"), &RunId::from_stored("r8")).unwrap();
+    let stray = old_stray(estate.keys(), &address("test_thing.a"), &RunId::from_stored("r8"));
     let body = store.get(&a).await.unwrap().unwrap().body;
     store.put_if_absent(&stray, body).await.unwrap();
     let verdict = one(records_stage(&estate, &saved, &estate.read().await.unwrap()).await);
@@ -342,7 +343,7 @@ async fn what_may_exist_and_depends_on_what_is_deleted_rejects() {
     run.commit().await.unwrap();
     let written = estate.keys().instance(&other).unwrap();
     let record = store.get(&written).await.unwrap().unwrap();
-    let stray = estate.keys().stray(&other, &RunId::from_stored("r8")).unwrap();
+    let stray = old_stray(estate.keys(), &other, &RunId::from_stored("r8"));
     store.put_if_absent(&stray, record.body).await.unwrap();
     store.delete(&written, &record.version).await.unwrap();
     store.delete(&key, &store.get(&key).await.unwrap().unwrap().version).await.unwrap();

@@ -23,7 +23,7 @@ impl Edits {
             && let Err(error) = executing.forget_output_definitions().await
         {
             let detail = format!("{error}. Run the same command again.");
-            return vec![RecordError { summary: "Nothing was restored".into(), detail }];
+            return vec![RecordError::new("Nothing was restored", detail)];
         }
         if !self.restoration.is_empty() {
             return self.restoration.carry_out(&*recorder, state).await;

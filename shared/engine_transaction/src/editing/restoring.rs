@@ -255,10 +255,10 @@ impl Restoration {
             stream::iter(writes).buffer_unordered(PARALLELISM).collect().await;
         if let Some(outputs) = &self.outputs {
             results.push(match recorder.write_outputs(&now.outputs, outputs).await {
-                Ok(OutputsWritten::OthersWereFirst) => Err(RecordError {
-                    summary: "The outputs were not restored".into(),
-                    detail: "Another run changed them. Run the same command again.".into(),
-                }),
+                Ok(OutputsWritten::OthersWereFirst) => Err(RecordError::new(
+                    "The outputs were not restored",
+                    "Another run changed them. Run the same command again.".into(),
+                )),
                 result => result.map(|_| ()),
             });
         }

@@ -13,6 +13,7 @@ use engine_model::record_format::body::{
     ClaimState, Decided, DecisionBody, DoubtDetails, FORMAT, InstanceBody, ObjectBody, Phase,
     RecordKind, TransactionBody, UnknownFields, WrittenBy, decode, encode,
 };
+use engine_model::record_format::upgrade;
 use engine_model::state::recorded_objects::{ObjectId, RecordedObjects};
 use engine_model::transaction_config::TransactionConfig;
 use records::{Key, StoreError, Version};
@@ -93,18 +94,6 @@ pub enum AdoptionError {
     TooEarly {
         address: Box<ResourceInstance>,
         /// The earliest time to dismiss it, in seconds since the epoch.
-        until: i64,
-    },
-    /// A takeover may be updating the object in order to adopt it.
-    #[error(
-        "another run began to adopt the object of {address}, and its update may take effect until \
-         {}. Nothing was changed. If the create is still in doubt after that time, run this \
-         command again",
-        moment(*until)
-    )]
-    BeingAdopted {
-        address: Box<ResourceInstance>,
-        /// Seconds since the epoch.
         until: i64,
     },
     /// The file is not a result for this instance.
@@ -333,8 +322,7 @@ impl Estate {
         }
     }
 
-    /// Reads the instance's record. Fails if a transaction has claimed it or a takeover has
-    /// reserved it.
+    /// Reads the instance's record. Fails if a transaction has claimed it.
     async fn instance_record(
         &self,
         address: &ResourceInstance,
@@ -366,11 +354,6 @@ impl Estate {
                 }
             }
         }
-        let details = DoubtDetails::read(body.doubt.as_ref(), &body.unknown);
-        let reserved = details.and_then(|details| details.reserved_until);
-        if let Some(until) = reserved.filter(|until| self.clock.seconds() < *until) {
-            return Err(AdoptionError::BeingAdopted { address: Box::new(address.clone()), until });
-        }
         Ok(InstanceRecord { key, body: Some(body), version: record.version })
     }
 
@@ -381,7 +364,7 @@ impl Estate {
         run: Option<&RunId>,
     ) -> Result<Vec<Stray>, AdoptionError> {
         let mut strays = Vec::new();
-        let folders = [self.keys.new_strays(address), self.keys.strays(address)];
+        let folders = [self.keys.strays(address), upgrade::stray_folder(&self.keys, address)];
         for (key, record) in self.store.get_all(&self.keys.all_strays()).await? {
             if !folders.iter().any(|folder| key.as_str().starts_with(folder)) {
                 continue;

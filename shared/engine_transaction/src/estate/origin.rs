@@ -60,7 +60,7 @@ pub struct EstateOrigin {
     pub has_history: bool,
     /// Whether the records were moved to another store.
     pub moved: bool,
-    /// See [`Estate::set_owner`].
+    /// The name of the estate that owns the records.
     pub owner: Option<String>,
     owner_directory: Option<String>,
     owner_details: Option<OwnerDetails>,
@@ -69,13 +69,12 @@ pub struct EstateOrigin {
 }
 
 impl EstateOrigin {
-    /// The estate that the records name as their owner. It is empty if an earlier release stored
-    /// them.
+    /// The estate that the records name as their owner. It is empty if they name none.
     pub fn recorded_owner(&self) -> Owner {
         Owner { name: self.owner.clone(), directory: self.owner_directory.clone() }
     }
 
-    /// `None` if only earlier releases have changed the records.
+    /// `None` until a run has recorded them.
     pub fn owner_details(&self) -> Option<&OwnerDetails> {
         self.owner_details.as_ref()
     }
@@ -146,19 +145,10 @@ impl Estate {
         self.change_header(Some(header), note).await.map(drop)
     }
 
-    /// Records the name of the estate that owns these records. Does nothing if there is no header
-    /// yet.
-    ///
-    /// # Errors
-    /// If the store fails, or the estate is sealed.
-    pub async fn set_owner(&self, owner: &str) -> Result<(), EstateError> {
-        self.replace_owner(&Owner { name: Some(owner.to_owned()), directory: None }).await
-    }
-
     /// Records another owner. Does nothing if there is no header yet.
     ///
     /// # Errors
-    /// As [`Estate::set_owner`].
+    /// If the store fails, or the estate is sealed.
     pub async fn replace_owner(&self, owner: &Owner) -> Result<(), EstateError> {
         let Some(header) = self.read_header().await? else { return Ok(()) };
         let set = |header: &mut EstateHeader| owner.write_to(&mut header.unknown);

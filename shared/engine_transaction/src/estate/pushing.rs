@@ -11,7 +11,6 @@ use bytes::Bytes;
 use engine_model::environment::identifiers::{PlanId, Principal, RunId, WriteId};
 use engine_model::foreign_fields::{ForeignFields, InstanceFields};
 use engine_model::object::StoredObject;
-use engine_model::object::concealment::is_sensitive_path;
 use engine_model::record_format::body::fields::INSTANCE_FIELDS;
 use engine_model::record_format::body::{
     BodyError, Decided, DecisionBody, FORMAT, InstanceBody, Seal, UnknownFields, WrittenBy, decode,
@@ -111,17 +110,6 @@ impl Estate {
     /// If the lineage or serial forbids the push, a transaction is under way, a record would be too
     /// large for the store, or the store fails.
     pub async fn push(
-        &self,
-        state: &State,
-        from: &str,
-        by: &Principal,
-        rules: PushRules,
-    ) -> Result<usize, PushError> {
-        self.push_whole(state, &ForeignFields::default(), from, by, rules).await
-    }
-
-    /// Like [`Estate::push`], and also stores the state's unknown fields.
-    pub async fn push_whole(
         &self,
         state: &State,
         foreign: &ForeignFields,
@@ -362,12 +350,8 @@ fn protected(pushed: &InstanceState, before: Option<&Arc<InstanceState>>) -> Ins
         .iter_mut()
         .filter_map(|(key, object)| Some((object, before.deposed.get(key)?)));
     for (object, before) in current.into_iter().chain(deposed) {
-        let is_kept = object.is_kept();
-        object.prevent_destroy |= before.is_protected();
-        let concealed = before.hidden_paths().filter(|path| !is_sensitive_path(path));
-        object.sensitive_paths.retain(is_sensitive_path);
-        object.sensitive_paths.extend(concealed.cloned());
-        object.set_kept(is_kept);
+        object.prevent_destroy |= before.is_protected() || object.is_kept;
+        object.hidden_paths.concealed.clone_from(&before.hidden_paths.concealed);
     }
     pushed
 }
@@ -433,9 +417,9 @@ fn without_added_marks(pushed: &InstanceState, recorded: &Arc<InstanceState>) ->
     let mut pushed = protected(pushed, Some(recorded));
     let objects = pushed.current.iter_mut().chain(pushed.deposed.values_mut());
     for (object, before) in objects.zip(recorded.current.iter().chain(recorded.deposed.values())) {
-        let is_kept = object.is_kept();
-        object.sensitive_paths.retain(|path| before.sensitive_paths.contains(path));
-        object.set_kept(is_kept);
+        let hidden = &mut object.hidden_paths;
+        hidden.sensitive.retain(|path| before.hidden_paths.sensitive.contains(path));
+        hidden.concealed.retain(|path| before.hidden_paths.concealed.contains(path));
     }
     pushed
 }

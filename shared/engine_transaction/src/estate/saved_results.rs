@@ -10,7 +10,7 @@ use records::{Key, Record};
 /// The content of such a file.
 pub struct SavedResult {
     pub body: InstanceBody,
-    /// `None` in a file of an earlier release.
+    /// `None` if the file does not name the record and its version.
     saved_for: Option<SavedFor>,
 }
 
@@ -95,8 +95,8 @@ impl SavedResult {
     }
 
     /// The record that the result can replace as its transaction would have done. That needs no
-    /// takeover, because the transaction has given the write up. A file of an earlier release does
-    /// not name the record's version, so it waits for the end of the lease.
+    /// takeover, because the transaction has given the write up. A file that does not name the
+    /// record's version waits for the end of the lease.
     pub(super) async fn open_record(
         &self,
         estate: &Estate,

@@ -181,14 +181,13 @@ impl Estate {
         }
     }
 
-    /// Deletes all snapshots, and the artifact in which earlier releases kept one. They hold copies
-    /// of records.
+    /// Deletes all snapshots, also one among the artifacts. They hold copies of records.
     pub(super) async fn delete_snapshot(&self) -> Result<(), StoreError> {
         let key = self.keys.snapshot()?;
         if let Some(artifacts) = &self.artifacts {
             artifacts.delete(&key).await?;
         }
-        // Any store may have one, because earlier releases copy it like a record.
+        // Any store may have one, because a copy of the estate may have brought it along.
         self.remove_records(key.as_str()).await
     }
 }

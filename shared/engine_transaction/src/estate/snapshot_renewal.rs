@@ -7,7 +7,7 @@ use futures::future::join_all;
 
 /// A run writes the snapshots of past runs if the number of its history entry is a multiple of
 /// this. It is a prime, so that runs still get such numbers if every second or third entry is
-/// another writer's, such as an earlier release.
+/// another writer's.
 const INTERVAL: u64 = 7;
 /// A run that writes more records than this also writes the history's snapshot, because each of
 /// them may cost readers a request.

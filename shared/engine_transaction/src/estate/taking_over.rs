@@ -75,16 +75,6 @@ impl Estate {
     pub async fn take_over(
         &self,
         state: &State,
-        from: &str,
-        by: &Principal,
-    ) -> Result<Option<usize>, TakeOverError> {
-        self.take_over_whole(state, &ForeignFields::default(), from, by).await
-    }
-
-    /// Like [`Estate::take_over`], and also stores the state's unknown fields.
-    pub async fn take_over_whole(
-        &self,
-        state: &State,
         foreign: &ForeignFields,
         from: &str,
         by: &Principal,

@@ -11,15 +11,15 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct UnacceptedDrift {
     /// By instance address.
     pub objects: BTreeMap<String, ObjectDrift>,
-    /// The digests of rules and attachments, which earlier releases stored without their objects.
-    pub released: BTreeSet<String>,
+    /// The digests of rules and attachments that are stored without their objects.
+    pub without_objects: BTreeSet<String>,
 }
 
 impl EstateHeader {
     pub fn unaccepted_drift(&self) -> UnacceptedDrift {
         UnacceptedDrift {
             objects: UNACCEPTED_CHANGES.read(&self.unknown).unwrap_or_default(),
-            released: UNACCEPTED_DRIFT.read(&self.unknown).unwrap_or_default(),
+            without_objects: UNACCEPTED_DRIFT.read(&self.unknown).unwrap_or_default(),
         }
     }
 
@@ -32,7 +32,8 @@ impl EstateHeader {
         });
         let fields = &mut self.unknown;
         UNACCEPTED_CHANGES.write(fields, (!drift.objects.is_empty()).then_some(&drift.objects));
-        UNACCEPTED_DRIFT.write(fields, (!drift.released.is_empty()).then_some(&drift.released));
+        UNACCEPTED_DRIFT
+            .write(fields, (!drift.without_objects.is_empty()).then_some(&drift.without_objects));
     }
 }
 

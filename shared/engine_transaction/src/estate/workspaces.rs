@@ -1,8 +1,8 @@
 //! The list of an estate's workspaces, which are other estates of the same root module.
 //!
 //! The list never needs an entry for the default workspace, so that entry marks an estate that has
-//! gone back to Terraform. The list is the only part of an estate that every release keeps when it
-//! removes the records, and accepts in the target of a migration or a copy.
+//! gone back to Terraform. The list is the only part of an estate that stays when the
+//! records are removed, and that is accepted in the target of a migration or a copy.
 
 use super::{Estate, EstateError, Swapped, swap};
 use engine_model::environment::identifiers::WriteId;

@@ -2,19 +2,22 @@
 
 pub mod in_memory;
 
+use crate::estate::EstateError;
 use async_trait::async_trait;
 use engine_model::checks::CheckResults;
 use engine_model::object::DeposedKey;
+use engine_model::object::concealment::HiddenPaths;
 use engine_model::record_format::body::fields::RecordedDefinition;
 use engine_model::record_format::body::transaction::InvocationStanding;
 use engine_model::record_format::body::{
-    Candidate, Claim, ClaimedAction, ClaimedObject, ProvisionersStanding,
+    CallDetails, Candidate, Claim, ClaimedAction, ClaimedObject, ProvisionersStanding,
 };
 use engine_model::state::{InstanceState, OutputState, State};
+use language::diagnostics::{Cause, Diagnostic};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use values::Value;
 use values::address::{ProviderConfigAddress, ResourceInstance};
-use values::{Path, Value};
 
 /// A result could not be recorded.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -24,6 +27,29 @@ pub struct RecordError {
     pub summary: String,
     /// The cause, the risk that results from it, and the remedy.
     pub detail: String,
+    /// Whether one report of the store's failure can replace this error.
+    pub is_outage: bool,
+}
+
+impl RecordError {
+    pub fn new(summary: impl Into<String>, detail: String) -> RecordError {
+        RecordError { summary: summary.into(), detail, is_outage: false }
+    }
+
+    /// Marks the error as an outage if `cause` is a failure of the store. Use it only if nothing is
+    /// lost: the change was not started, its result is saved in a file, or the next apply repeats
+    /// it.
+    #[must_use]
+    pub fn note_outage(self, cause: &EstateError) -> RecordError {
+        RecordError { is_outage: matches!(cause, EstateError::Store(_)), ..self }
+    }
+}
+
+impl From<RecordError> for Diagnostic {
+    fn from(error: RecordError) -> Diagnostic {
+        let cause = error.is_outage.then_some(Cause::StoreOutage);
+        Diagnostic { cause, ..Diagnostic::error(error.summary, error.detail) }
+    }
 }
 
 /// A provider call that is about to be made.
@@ -38,13 +64,15 @@ pub struct Call {
     /// For a create-before-destroy replacement: the key under which the same write deposes the
     /// current object.
     pub put_aside: Option<DeposedKey>,
-    /// The paths that are sensitive after the call. The same write records them, because a refresh
+    /// The paths that are hidden after the call. The same write records them, because a refresh
     /// may see the new values before the result is recorded.
-    pub sensitive_paths: Vec<Path>,
+    pub hidden_paths: HiddenPaths,
+    /// Whether the object of a create is [kept](engine_model::object::kept). Another run may adopt
+    /// it after its block is gone.
+    pub is_kept: bool,
     /// A request token by which the provider can find the object of a create.
     pub token: Option<String>,
-    /// The stored form of the call's [details](engine_model::record_format::body::CallDetails).
-    pub import_identity: Option<serde_json::Value>,
+    pub details: CallDetails,
     /// The progress of the object's creation-time provisioners, if it has any.
     pub provisioners: Option<ProvisionersStanding>,
     /// Whether the call or its provisioners may change anything outside the record.
@@ -60,9 +88,10 @@ impl Call {
             action,
             provider: None,
             put_aside: None,
-            sensitive_paths: Vec::new(),
+            hidden_paths: HiddenPaths::default(),
+            is_kept: false,
             token: None,
-            import_identity: None,
+            details: CallDetails::default(),
             provisioners: None,
             reaches_outside: true,
         }
@@ -116,8 +145,6 @@ pub enum Step {
     Done,
     /// The change failed. Its dependents are skipped, also by later invocations.
     Failed,
-    /// The object is recorded before its call has finished. Only earlier releases write this.
-    Unfinished,
     /// The object was created, and its provisioners are left to the next invocation.
     BeforeProvisioners,
     /// The object was created, and its provisioners are starting. Another write follows when they
@@ -231,21 +258,16 @@ pub trait Recorder: Send + Sync {
     }
 
     /// Records that the outcome of a create is unknown, so its object may exist. No more work is
-    /// done on the instance, and its other objects stay as recorded.
-    async fn doubt(&self, address: &ResourceInstance, claim: &Claim) -> Result<(), RecordError> {
-        let _ = (address, claim);
-        Ok(())
-    }
-
-    /// Like [`Recorder::doubt`], with the objects that the create may have made.
-    async fn doubt_with(
+    /// done on the instance, and its other objects stay as recorded. `candidates` are the
+    /// objects that the create may have made.
+    async fn doubt(
         &self,
         address: &ResourceInstance,
         claim: &Claim,
         candidates: Vec<Candidate>,
     ) -> Result<(), RecordError> {
-        let _ = candidates;
-        self.doubt(address, claim).await
+        let _ = (address, claim, candidates);
+        Ok(())
     }
 
     /// The candidates of the instance's doubt.

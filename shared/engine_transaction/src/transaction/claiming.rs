@@ -8,7 +8,8 @@ use crate::estate::{EstateReading, Swapped, swap_instance};
 use crate::transaction::conflicts::{busy, doubtful, moved};
 use engine_model::environment::identifiers::{PlanId, WriteId};
 use engine_model::record_format::body::{
-    Claim, ClaimState, ClaimedAction, InstanceBody, RecordKind, TransactionBody, decode, encode,
+    Claim, ClaimState, ClaimedAction, InstanceBody, ObjectMarks, RecordKind, TransactionBody,
+    decode, encode,
 };
 use engine_model::saved_plan::SavedPlan;
 use engine_model::verdict::{RejectCode, Verdict};
@@ -295,8 +296,8 @@ fn claim(member: &Member, ours: &TransactionBody) -> Claim {
         dependencies: member.dependencies.clone(),
         provider: None,
         token: None,
-        import_identity: None,
-        sensitive_paths: Vec::new(),
+        stored_details: None,
+        marks: ObjectMarks::default(),
         provisioners: None,
         started: None,
         put_aside: None,

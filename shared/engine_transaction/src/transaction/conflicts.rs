@@ -333,7 +333,7 @@ fn newly_protected(plan: &SavedPlan, reading: &EstateReading) -> Vec<Verdict> {
     let gained = |then: &InstanceState, now: &InstanceState| {
         let then = then.current.as_ref()?;
         let now = now.current.as_ref()?;
-        if now.is_kept() && !then.is_kept() {
+        if now.is_kept && !then.is_kept {
             return Some("now has destroy = false set");
         }
         (now.is_protected() && !then.is_protected()).then_some("now has prevent_destroy set")

@@ -24,7 +24,6 @@ mod lease;
 mod members;
 mod namesakes;
 mod others;
-mod outage;
 mod output_definitions;
 mod overlap;
 mod prefixes;
@@ -96,6 +95,8 @@ pub struct TransactionRequest {
     pub deadline: Option<Deadline>,
     /// The timeouts and limits.
     pub terms: TransactionConfig,
+    /// The plan's commit, which is listed with the write that joins the estate's list.
+    pub commit: Option<AppliedCommit>,
 }
 
 /// A transaction of which this invocation holds the lease.
@@ -154,20 +155,9 @@ impl Transaction {
         estate: &Estate,
         request: TransactionRequest,
     ) -> Result<Begun, TransactionError> {
-        Transaction::begin_commit(estate, request, None).await
-    }
-
-    /// Like [`Transaction::begin`], and lists the plan's commit with the same write.
-    ///
-    /// # Errors
-    /// As [`Transaction::begin`].
-    pub async fn begin_commit(
-        estate: &Estate,
-        request: TransactionRequest,
-        commit: Option<AppliedCommit>,
-    ) -> Result<Begun, TransactionError> {
         let lease = Arc::new(Lease::take(estate, &request).await?);
         let plan = request.plan;
+        let commit = request.commit;
         let TransactionBody { phase, attempt, run, principal, .. } = lease.body().await;
         let header = estate
             .change_header(estate.read_header().await?, |header| {
@@ -281,7 +271,6 @@ impl Transaction {
             attempt: body.attempt,
             members: self.members.clone(),
             lease: self.lease.clone(),
-            outage: self.turns.outage.clone(),
         }));
         Executing {
             transaction: self,
@@ -436,19 +425,11 @@ impl Executing {
 
     /// Leaves the remaining work to the next invocation and releases the lease: two writes, and one
     /// more for new durations. Returns the number of consecutive invocations without progress.
+    /// Other transactions wait longer by `reserved` before they take over.
     ///
     /// # Errors
     /// If another invocation took over, or the store fails.
-    pub async fn pause(self) -> Result<u32, TransactionError> {
-        self.pause_for(Duration::ZERO).await
-    }
-
-    /// Like [`Executing::pause`], but other transactions wait this much longer before they take
-    /// over.
-    ///
-    /// # Errors
-    /// As [`Executing::pause`].
-    pub async fn pause_for(self, reserved: Duration) -> Result<u32, TransactionError> {
+    pub async fn pause(self, reserved: Duration) -> Result<u32, TransactionError> {
         self.write_journal().await?;
         let Transaction { estate, header, observed, .. } = &self.transaction;
         // The next invocation must already know which calls were too slow for this one.

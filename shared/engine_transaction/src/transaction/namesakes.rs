@@ -34,8 +34,8 @@ pub(super) fn namesakes<'p, 'r>(
     namesakes
 }
 
-/// A footprint shows the key from the claim on, and under any provider configuration. State edits
-/// and earlier releases write none, so the recorded attributes are compared too.
+/// A footprint shows the key from the claim on, and under any provider configuration. Some records
+/// have none, as after a state edit, so the recorded attributes are compared too.
 fn by_key<'p, 'r>(
     plan: &'p SavedPlan,
     assumptions: &Assumptions,

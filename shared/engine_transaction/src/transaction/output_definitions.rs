@@ -13,6 +13,7 @@ use engine_model::plan::changes::Action;
 use engine_model::record_format::body::fields::{OutputUses, RecordedDefinition};
 use engine_model::saved_plan::SavedPlan;
 use engine_model::saved_plan::inputs::{Assumptions, OutputDefinition, Reliance};
+use engine_model::saved_plan::upgrade;
 use engine_model::state::State;
 use engine_model::verdict::{PLAN_AGAIN, RejectCode, Stage, Verdict};
 use std::collections::{BTreeMap, BTreeSet};
@@ -45,19 +46,10 @@ impl<'a> Redefinitions<'a> {
         assumptions: Option<&Assumptions>,
         reading: &'a EstateReading,
     ) -> Redefinitions<'a> {
-        // A plan of an earlier release knows no definitions. Only the values of the outputs that it
-        // changes can be compared.
-        let without_digests = || {
-            plan.plan
-                .changes
-                .outputs
-                .iter()
-                .filter(|(_, change)| change.action != Action::NoOp)
-                .map(|(name, _)| (name.to_string(), OutputDefinition::default()))
-                .collect()
+        let planned = match assumptions {
+            Some(assumptions) => assumptions.outputs.clone(),
+            None => upgrade::output_definitions(&plan.plan),
         };
-        let planned =
-            assumptions.map_or_else(without_digests, |assumptions| assumptions.outputs.clone());
         let uses =
             assumptions.map(|assumptions| assumptions.output_uses.clone()).unwrap_or_default();
         let outranked = earlier_empty_plans(plan, reading.header.as_ref());

@@ -69,16 +69,7 @@ pub trait Reservation: Send + Sync {
 pub trait Settler: Send + Sync {
     /// Waits until the call can no longer take effect. After an update or delete, reads the object.
     /// After a create, adopts the object if the provider can prove which one it is, and otherwise
-    /// returns [`Settled::InDoubt`].
-    async fn settle(&self, in_flight: &InFlight) -> Settled;
-
-    /// Like [`Settler::settle`], but may update a found object to finish its create.
-    async fn settle_and_finish(
-        &self,
-        in_flight: &InFlight,
-        reservation: &dyn Reservation,
-    ) -> Settlement {
-        let _ = reservation;
-        self.settle(in_flight).await.into()
-    }
+    /// returns [`Settled::InDoubt`]. With the reservation, it may update a found object to finish
+    /// its create.
+    async fn settle(&self, in_flight: &InFlight, reservation: &dyn Reservation) -> Settlement;
 }

@@ -459,7 +459,7 @@ impl Transaction {
                 }
                 Settled::Known(Box::new(state)).into()
             }
-            Some(settler) => settler.settle_and_finish(in_flight, reservation).await,
+            Some(settler) => settler.settle(in_flight, reservation).await,
             None if may_change_an_object(claim) && self.estate.clock.seconds() < *quiet => {
                 Settled::NotNow(format!("it may still take effect until {}", moment(*quiet))).into()
             }

@@ -10,6 +10,7 @@ use records::{Key, MemoryStore, RecordStore};
 use serde_json::{Value, json};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use test_estates::old_stray;
 use test_estates::{NOW, TestClock, address, clock, estate_with, object};
 use values::address::ResourceInstance;
 
@@ -48,7 +49,7 @@ impl Fixture {
     }
     async fn stray(&self, id: &str, run: &str) {
         let run_id = RunId::from_stored(run);
-        let key = self.estate.keys().stray(&address("test_thing.a"), &run_id).unwrap();
+        let key = old_stray(self.estate.keys(), &address("test_thing.a"), &run_id);
         self.put(key, &body(id, run)).await;
     }
     async fn doubt(&self) {
@@ -126,7 +127,7 @@ async fn strays_of_both_layouts_are_found_and_those_of_other_instances_stay() {
     for name in ["test_thing.a", "test_thing.b"] {
         let mut body = body(name, "r2");
         body["address"] = name.into();
-        fixture.put(fixture.estate.keys().new_stray(&address(name), &run).unwrap(), &body).await;
+        fixture.put(fixture.estate.keys().stray(&address(name), &run).unwrap(), &body).await;
     }
     assert_eq!(fixture.dismiss(&a).await.unwrap(), 2);
     assert_eq!(fixture.estate.read().await.unwrap().strays.len(), 1);

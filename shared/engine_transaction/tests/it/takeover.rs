@@ -9,13 +9,14 @@ use engine_model::verdict::RejectCode;
 use engine_transaction::estate::Estate;
 use engine_transaction::recorder::{CallRefused, NothingMore, Recorder, Step};
 use engine_transaction::transaction::{
-    Executing, InFlight, Settled, Settler, Transaction, TransactionError,
+    Executing, InFlight, Reservation, Settled, Settlement, Settler, Transaction, TransactionError,
 };
 use futures::FutureExt;
 use records::MemoryStore;
 use records::testing::{Answer, ObservedStore, Write};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 use test_estates::{
     NOW, TestClock, address, call, claiming, clock, estate_with, executing, instance, members_now,
     object, request, undecided,
@@ -137,13 +138,14 @@ struct KnowingSettler;
 
 #[async_trait]
 impl Settler for KnowingSettler {
-    async fn settle(&self, in_flight: &InFlight) -> Settled {
+    async fn settle(&self, in_flight: &InFlight, _: &dyn Reservation) -> Settlement {
         Settled::Known(Box::new(match in_flight.claim.action {
             ClaimedAction::Create => {
                 InstanceState { current: Some(object("adopted")), ..InstanceState::default() }
             }
             _ => in_flight.recorded.clone(),
         }))
+        .into()
     }
 }
 
@@ -152,8 +154,8 @@ struct UnreachableSettler;
 
 #[async_trait]
 impl Settler for UnreachableSettler {
-    async fn settle(&self, _: &InFlight) -> Settled {
-        Settled::NotNow("the provider does not answer".into())
+    async fn settle(&self, _: &InFlight, _: &dyn Reservation) -> Settlement {
+        Settled::NotNow("the provider does not answer".into()).into()
     }
 }
 
@@ -187,10 +189,10 @@ struct DeniedLookups;
 
 #[async_trait]
 impl Settler for DeniedLookups {
-    async fn settle(&self, in_flight: &InFlight) -> Settled {
+    async fn settle(&self, in_flight: &InFlight, reservation: &dyn Reservation) -> Settlement {
         match in_flight.claim.action {
-            ClaimedAction::Create => Settled::NotNow("access denied".into()),
-            _ => KnowingSettler.settle(in_flight).await,
+            ClaimedAction::Create => Settled::NotNow("access denied".into()).into(),
+            _ => KnowingSettler.settle(in_flight, reservation).await,
         }
     }
 }
@@ -216,8 +218,8 @@ struct Changed;
 
 #[async_trait]
 impl Settler for Changed {
-    async fn settle(&self, _: &InFlight) -> Settled {
-        Settled::Known(Box::new(instance("new")))
+    async fn settle(&self, _: &InFlight, _: &dyn Reservation) -> Settlement {
+        Settled::Known(Box::new(instance("new"))).into()
     }
 }
 
@@ -276,9 +278,9 @@ struct LoggingSettler(Mutex<Vec<i64>>);
 
 #[async_trait]
 impl Settler for LoggingSettler {
-    async fn settle(&self, in_flight: &InFlight) -> Settled {
+    async fn settle(&self, in_flight: &InFlight, _: &dyn Reservation) -> Settlement {
         self.0.lock().unwrap().push(in_flight.quiet);
-        Settled::Known(Box::new(in_flight.recorded.clone()))
+        Settled::Known(Box::new(in_flight.recorded.clone())).into()
     }
 }
 
@@ -300,7 +302,7 @@ async fn what_is_left_and_nobody_can_go_on_with_is_taken_over_at_once() {
         assert_eq!(begun.claim(members, None).await.unwrap(), []);
         let left = begun.execute(theirs.read().await.unwrap(), None).await.unwrap();
         left.recorder().begin(&address(UPDATED.0), &call(UPDATED.1)).await.unwrap();
-        left.pause().await.unwrap();
+        left.pause(Duration::ZERO).await.unwrap();
 
         let logging = LoggingSettler::default();
         let members = members_now(&ours, &[UPDATED]).await;

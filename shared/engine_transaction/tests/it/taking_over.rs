@@ -66,18 +66,26 @@ async fn the_estate_says_what_the_file_said() {
     let estate = estate_with(store.clone(), clock(), 1);
     // An estate that `plumb init` has created can still be migrated into.
     estate.create_if_absent().await.unwrap();
-    assert_eq!(estate.take_over(&state(), "file", &principal()).await.unwrap(), Some(3));
+    assert_eq!(
+        estate.take_over(&state(), &Default::default(), "file", &principal()).await.unwrap(),
+        Some(3)
+    );
     let reading = estate.read().await.unwrap();
     let header = reading.header.unwrap();
     assert_eq!(&*header.lineage.0, "theirs");
     assert_eq!(header.serial, 7);
     let text = |state: &State| String::from_utf8(state_file::write(state, "").unwrap()).unwrap();
     assert_eq!(text(&reading.state), text(&state()));
-    assert_eq!(estate.take_over(&state(), "file", &principal()).await.unwrap(), None);
-    let newer = estate.take_over(&State { serial: 8, ..state() }, "file", &principal()).await;
+    assert_eq!(
+        estate.take_over(&state(), &Default::default(), "file", &principal()).await.unwrap(),
+        None
+    );
+    let newer = estate
+        .take_over(&State { serial: 8, ..state() }, &Default::default(), "file", &principal())
+        .await;
     assert!(matches!(newer, Err(TakeOverError::Newer { then: 7, now: 8 })), "{newer:?}");
     let other = State { lineage: None, ..state() };
-    let refused = estate.take_over(&other, "file", &principal()).await;
+    let refused = estate.take_over(&other, &Default::default(), "file", &principal()).await;
     assert!(matches!(refused, Err(TakeOverError::Occupied { .. })), "{refused:?}");
 }
 
@@ -100,8 +108,9 @@ async fn killed_after_any_write_the_estate_stays_closed_and_the_same_call_begins
         let estate = estate_with(Arc::new(dying), clock(), 1);
         let state = state();
         let principal = principal();
+        let foreign = Default::default();
         tokio::select! {
-            _ = estate.take_over(&state, "file", &principal) => panic!("not killed at write {last}"),
+            _ = estate.take_over(&state, &foreign, "file", &principal) => panic!("not killed at write {last}"),
             () = killed.notified() => {}
         }
         let estate = estate_with(store.clone(), clock(), 2);
@@ -115,7 +124,7 @@ async fn killed_after_any_write_the_estate_stays_closed_and_the_same_call_begins
         }
         // The state may have changed between the attempts.
         let later = State { serial: 8, ..state };
-        let taken = estate.take_over(&later, "file", &principal).await;
+        let taken = estate.take_over(&later, &Default::default(), "file", &principal).await;
         match last {
             5 => assert!(matches!(taken, Err(TakeOverError::Newer { .. })), "{taken:?}"),
             _ => assert_eq!(taken.unwrap(), Some(3), "{last}"),

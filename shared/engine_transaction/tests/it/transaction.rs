@@ -81,7 +81,7 @@ async fn what_was_decided_goes_on_in_another_invocation_from_the_records_alone()
         ("done", Some(Step::Done)),
         ("failed", Some(Step::Failed)),
         ("flying", None),
-        ("unfinished", Some(Step::Unfinished)),
+        ("unfinished", Some(Step::Done)),
     ] {
         let a = address(&format!("test_thing.{name}"));
         recorder.begin(&a, &call(ClaimedAction::Create)).await.unwrap();
@@ -93,6 +93,11 @@ async fn what_was_decided_goes_on_in_another_invocation_from_the_records_alone()
     recorder.begin(&address("test_thing.within"), &within).await.unwrap();
     // The process dies; the next one has nothing but the store.
     drop((run, recorder));
+    // Only earlier releases write this state.
+    let key = estate.keys().instance(&address("test_thing.unfinished")).unwrap();
+    let record = store.get(&key).await.unwrap().unwrap();
+    let body = String::from_utf8_lossy(&record.body).replace(r#""done""#, r#""unfinished""#);
+    store.put_if_version(&key, body.into(), &record.version).await.unwrap();
     clock.0.store(NOW + 66, Ordering::Relaxed);
     let estate = estate_with(store, clock, 2);
     let Begun::Decided(resumed) = Transaction::begin(&estate, request("p1", "r2")).await.unwrap()
@@ -130,7 +135,7 @@ async fn what_is_left_to_the_next_invocation_is_free_for_it_at_once_and_for_othe
     let action = [("test_thing.a", ClaimedAction::Create)];
     let members = members_now(&estate, &action).await;
     let run = claiming(&estate, "p1", &action).await;
-    assert_eq!(run.pause().await.unwrap(), 1, "nothing was brought forward");
+    assert_eq!(run.pause(Duration::ZERO).await.unwrap(), 1, "nothing was brought forward");
     let mut other = undecided(&estate, request("p2", "r2")).await;
     let verdicts = other.claim(members.clone(), None).await.unwrap();
     assert!(is_only_busy(&verdicts), "{verdicts:?}");
@@ -144,7 +149,7 @@ async fn what_is_left_to_the_next_invocation_is_free_for_it_at_once_and_for_othe
     let a = address("test_thing.a");
     next.recorder().begin(&a, &call(ClaimedAction::Create)).await.unwrap();
     next.recorder().write(&a, &instance("i"), Step::Done).await.unwrap();
-    assert_eq!(next.pause().await.unwrap(), 0);
+    assert_eq!(next.pause(Duration::ZERO).await.unwrap(), 0);
     // A transaction that is never resumed does not block others forever.
     clock.0.store(NOW + 36, Ordering::Relaxed);
     let mut other = undecided(&estate, request("p3", "r3")).await;

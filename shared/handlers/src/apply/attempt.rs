@@ -115,6 +115,7 @@ impl<'a> Attempt<'a> {
             approved_by: parameters.approved_by.clone(),
             deadline: parameters.deadline,
             terms: context.terms,
+            commit: AppliedCommit::from_plan(&saved),
         };
         let plan = Arc::new(with_ephemeral(&saved, parameters.ephemeral.clone()).into_owned());
         // The history names the commit that was planned, whichever one is checked out now.
@@ -124,8 +125,7 @@ impl<'a> Attempt<'a> {
             }
             None => context.estate.clone(),
         };
-        let commit = AppliedCommit::from_plan(&saved);
-        let begun = Transaction::begin_commit(&estate, request, commit).await?;
+        let begun = Transaction::begin(&estate, request).await?;
 
         let (header, is_resumed) = match &begun {
             Begun::Decided(resumed) => (resumed.header(), true),
@@ -379,7 +379,7 @@ impl<'a> Attempt<'a> {
             Some(timing) if !self.schedule.long_calls().is_empty() => timing.handover,
             _ => Duration::ZERO,
         };
-        match executing.pause_for(reserved).await {
+        match executing.pause(reserved).await {
             Ok(without_progress) => {
                 let is_stalled = without_progress >= self.context.terms.attempts_without_progress;
                 let long_calls = if is_stalled {

@@ -31,7 +31,7 @@ use engine_model::waiver::Waiver;
 use engine_transaction::estate::{EstateError, EstateHeader};
 use engine_transaction::transaction::{Begun, Progress, Spill, TransactionError};
 use jiff::Timestamp;
-use language::diagnostics::{Diagnostic, Diagnostics};
+use language::diagnostics::{Cause, Diagnostic, Diagnostics};
 use language::module::Configuration;
 use records::StoreError;
 use std::ops::ControlFlow::{Break, Continue};
@@ -156,57 +156,24 @@ pub struct ApplyOutcome {
 /// Checks a plan and applies it, unless a stage rejects it. If an earlier invocation has already
 /// decided to apply the plan, the checks are skipped and the remaining changes are made.
 ///
+/// `registration` registers the estate after the checks and before the first change. `runner` runs
+/// the plan's commands before and after its changes; without one, a plan with commands is refused.
+///
+/// After a [`store_outage`], the diagnostics omit the errors that only repeat that failure, so a
+/// caller with a `spill` must say where results are saved.
+///
 /// # Errors
-/// If the plan, the key or the records cannot be read, or the transaction cannot begin. A failure
-/// to end the transaction is returned in [`ApplyOutcome::unended`] instead, so that the other
-/// diagnostics are not lost.
+/// If the plan, the key or the records cannot be read, the transaction cannot begin, or the
+/// registration finds that the state or the records are another's. A failure to end the transaction
+/// is returned in [`ApplyOutcome::unended`] instead, so that the other diagnostics are not lost.
 pub async fn apply(
     context: &OperationContext,
     request: ApplyRequest<'_>,
-) -> Result<ApplyOutcome, RunError> {
-    let report = OutageReport::EachError;
-    let work = |starts| check_and_apply(context, request, None, None, report, starts);
-    EarlyStarts::during(context, work).await
-}
-
-/// Like [`apply`], but registers the estate after the checks and before the first change. After a
-/// [`store_outage`], its diagnostics omit the errors that only repeat that failure, so a caller
-/// with a `spill` must say where results are saved.
-///
-/// # Errors
-/// Also if the registration finds that the state or the records are another's.
-pub async fn register_and_apply(
-    context: &OperationContext,
-    request: ApplyRequest<'_>,
     registration: Option<Registration<'_>>,
+    runner: Option<&dyn CommandRunner>,
 ) -> Result<ApplyOutcome, RunError> {
-    let report = OutageReport::Once;
-    let work = |starts| check_and_apply(context, request, registration, None, report, starts);
+    let work = |starts| check_and_apply(context, request, registration, runner, starts);
     EarlyStarts::during(context, work).await
-}
-
-/// Like [`register_and_apply`], and runs the plan's commands before and after its changes. The
-/// other functions refuse a plan that has commands.
-///
-/// # Errors
-/// As [`register_and_apply`].
-pub async fn apply_with_commands(
-    context: &OperationContext,
-    request: ApplyRequest<'_>,
-    registration: Option<Registration<'_>>,
-    runner: &dyn CommandRunner,
-) -> Result<ApplyOutcome, RunError> {
-    let runner = Some(runner);
-    let report = OutageReport::Once;
-    let work = |starts| check_and_apply(context, request, registration, runner, report, starts);
-    EarlyStarts::during(context, work).await
-}
-
-/// How an outcome reports a failure of the store that kept the apply from ending.
-#[derive(Clone, Copy, PartialEq)]
-enum OutageReport {
-    EachError,
-    Once,
 }
 
 /// The steps of an apply. From the lease on, they are those of `docs/internals/protocol.md`.
@@ -215,7 +182,6 @@ async fn check_and_apply(
     request: ApplyRequest<'_>,
     registration: Option<Registration<'_>>,
     runner: Option<&dyn CommandRunner>,
-    outage_report: OutageReport,
     starts: EarlyStarts,
 ) -> Result<ApplyOutcome, RunError> {
     let (plan, parameters) = request.split();
@@ -261,16 +227,16 @@ async fn check_and_apply(
         }
     };
     let executed = attempt.execute(&mut executing, commands.as_ref()).await;
-    let outage_errors = executing.turns().outage.clone();
     let ended = if executed.must_pause {
         attempt.pause(executing).await
     } else {
         attempt.commit(executing, &executed.applied).await
     };
     let mut outcome = attempt.into_outcome(executed, ended);
-    if outage_report == OutageReport::Once && store_outage(&outcome).is_some() {
+    if store_outage(&outcome).is_some() {
         let diagnostics = outcome.diagnostics.into_iter();
-        outcome.diagnostics = diagnostics.filter(|error| !outage_errors.contains(error)).collect();
+        outcome.diagnostics =
+            diagnostics.filter(|error| error.cause != Some(Cause::StoreOutage)).collect();
     }
     let is_interrupted =
         outcome.applied.as_ref().is_some_and(|applied| applied.ending == Ending::Interrupted);

@@ -1,5 +1,6 @@
 //! Stores with a plan which paths the configurations of its instances set.
 
+use super::upgrade;
 use engine_model::durations::has_remote_effects;
 use engine_model::environment::hooks::Hook;
 use engine_model::plan::Plan;
@@ -17,8 +18,6 @@ const BUNDLED_PATH: &str = ".terraform/plumbline-configured.json";
 
 /// The file's content: each distinct set of arguments, with the addresses of its instances.
 type Stored = Vec<(Arguments, Vec<String>)>;
-/// The content in plans of earlier releases: by address, the set or ignored top-level attributes.
-type Released = BTreeMap<String, Vec<Arc<str>>>;
 
 /// The arguments of the instances that have outside changes or may be parents. A plan that
 /// evaluates no arguments, as with `-refresh-only`, has none.
@@ -28,10 +27,8 @@ pub(super) struct Configured(BTreeMap<String, Arc<Arguments>>);
 impl Configured {
     pub(super) fn from_bundle(bundle: &Bundle) -> Configured {
         let Some(json) = bundle.files.get(BUNDLED_PATH) else { return Configured::default() };
-        let stored: Stored = serde_json::from_slice(json).unwrap_or_else(|_| {
-            let released: Released = serde_json::from_slice(json).unwrap_or_default();
-            released.into_iter().map(|(at, names)| (Arguments::named(names), vec![at])).collect()
-        });
+        let stored: Stored =
+            serde_json::from_slice(json).unwrap_or_else(|_| upgrade::configured_arguments(json));
         let instances = stored.into_iter().flat_map(|(arguments, addresses)| {
             addresses.into_iter().zip(std::iter::repeat(Arc::new(arguments)))
         });

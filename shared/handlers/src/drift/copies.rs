@@ -27,7 +27,7 @@ pub fn mark_copies_of_secrets(plan: &mut Plan) {
         .collect();
     // A targeted or incomplete plan has no change for some instances.
     for (address, instance) in &plan.prior.instances {
-        if instance.current.as_ref().is_some_and(|object| object.has_hidden_paths()) {
+        if instance.current.as_ref().is_some_and(|object| !object.hidden_paths.is_empty()) {
             secret.insert(address.resource.ty.clone());
         }
     }

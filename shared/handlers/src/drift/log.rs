@@ -291,12 +291,9 @@ impl EstateDriftLog {
             return Ok(());
         }
         drop(stored);
-        self.write(|drift, _| add(drift, objects, add_value)).await.map_err(|error| RecordError {
-            summary: "Outside changes could not be recorded".into(),
-            detail: format!(
+        self.write(|drift, _| add(drift, objects, add_value)).await.map_err(|error| RecordError::new("Outside changes could not be recorded", format!(
                 "The estate's record, which keeps outside changes from being accepted by an apply, could not be written: {error}. Run a drift check, and then plan and apply again."
-            ),
-        })
+            )))
     }
 }
 

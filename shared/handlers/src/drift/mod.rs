@@ -20,6 +20,7 @@ mod parts;
 mod snapshot;
 mod suspects;
 mod unaccepted;
+mod upgrade;
 mod watched;
 
 pub(crate) use acceptance::complete_plan;

@@ -14,8 +14,8 @@ use engine_transaction::editing::{EditError, Edits};
 use engine_transaction::estate::{Estate, EstateReading};
 use engine_transaction::recorder::RecordError;
 use engine_transaction::transaction::{
-    Begun, InFlight, Settled, Settler, Transaction, TransactionError, TransactionRequest,
-    is_only_busy,
+    Begun, InFlight, Reservation, Settled, Settlement, Settler, Transaction, TransactionError,
+    TransactionRequest, is_only_busy,
 };
 use language::diagnostics::Diagnostic;
 use values::remedy::PLUMB;
@@ -155,6 +155,7 @@ impl Editor<'_> {
             approved_by: None,
             deadline: None,
             terms: self.terms,
+            commit: None,
         };
         match Transaction::begin(self.estate, request).await? {
             Begun::Undecided(transaction) => Ok(*transaction),
@@ -183,9 +184,9 @@ struct NoProviders;
 
 #[async_trait]
 impl Settler for NoProviders {
-    async fn settle(&self, _: &InFlight) -> Settled {
+    async fn settle(&self, _: &InFlight, _: &dyn Reservation) -> Settlement {
         Settled::NotNow(format!(
             "this command does not start providers, so it cannot check the outcome; run `{PLUMB} apply`"
-        ))
+        )).into()
     }
 }

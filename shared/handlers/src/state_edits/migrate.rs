@@ -48,7 +48,7 @@ impl Migration<'_> {
         let read = |source| RunError::StateFile { file: self.name.to_owned(), source };
         let (state, foreign) = state_file::read_whole(self.file).map_err(read)?;
         let mut warnings = contract::assert(self.terms).await?;
-        let records = self.to.take_over_whole(&state, &foreign, self.name, principal).await?;
+        let records = self.to.take_over(&state, &foreign, self.name, principal).await?;
         if records.is_some() {
             warnings.extend(foreign.warning(self.name));
         }

@@ -51,6 +51,6 @@ pub async fn push(
     }
     let digest = hex::encode(Sha256::digest(file));
     let from = format!("{name} (SHA-256 {}...)", digest.get(..DIGITS).unwrap_or_default());
-    let written = estate.push_whole(&state, &foreign, &from, &editor.principal, rules).await?;
+    let written = estate.push(&state, &foreign, &from, &editor.principal, rules).await?;
     Ok(Pushed { written, warnings })
 }

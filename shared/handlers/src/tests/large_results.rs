@@ -39,7 +39,7 @@ async fn estate(server: &ClusterServer, root: &Path, configuration: &str) -> Ope
 async fn apply(context: &OperationContext, run: &str) -> ApplyOutcome {
     let plan = Box::new(plan(context).await.saved);
     let plan = PlanToApply::InMemory { plan, paused: false };
-    crate::apply::apply(context, to_apply(plan, run)).await.unwrap()
+    crate::apply::apply(context, to_apply(plan, run), None, None).await.unwrap()
 }
 
 #[track_caller]
@@ -83,7 +83,7 @@ async fn a_result_that_is_too_large_is_kept_in_parts_and_can_be_destroyed() {
     let refused = estate(&server, folder.path(), &changed).await;
     let saved = Box::new(plan(&refused).await.saved);
     let request = to_apply(PlanToApply::InMemory { plan: saved, paused: false }, "second");
-    let error = crate::apply::apply(&refused, request).await.unwrap_err().to_string();
+    let error = crate::apply::apply(&refused, request, None, None).await.unwrap_err().to_string();
     assert!(error.contains("the store's limit is"), "{error}");
 
     // A delete has no result to store, so it succeeds.

@@ -1,7 +1,7 @@
 //! The store fails during an apply.
 
 use crate::OperationContext;
-use crate::apply::{ApplyRequest, PlanToApply};
+use crate::apply::{ApplyRequest, PlanToApply, store_outage};
 use crate::tests::requests::{files, plan};
 use crate::tests::saved_plans::builtin_only;
 use crate::tests::usual_requests::to_apply;
@@ -12,15 +12,18 @@ use engine_model::transaction_config::TransactionConfig;
 use engine_transaction::estate::Estate;
 use engine_transaction::transaction::Spill;
 use records::{Key, MemoryStore};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
 use test_environment::{Counter, SetClock};
 use test_kit::HookedStore;
 
-struct SpareDisk;
+/// Remembers the keys of the results that it is given.
+#[derive(Default)]
+struct SpareDisk(Mutex<Vec<String>>);
 
 impl Spill for SpareDisk {
-    fn keep(&self, _: &Key, _: &[u8]) -> std::io::Result<String> {
+    fn keep(&self, key: &Key, _: &[u8]) -> std::io::Result<String> {
+        self.0.lock().unwrap().push(key.to_string());
         Ok("/spare/result".into())
     }
 }
@@ -39,7 +42,7 @@ fn failing_store() -> HookedStore<MemoryStore> {
 }
 
 #[tokio::test]
-async fn the_caller_learns_where_a_result_is_saved() {
+async fn a_result_is_saved_and_the_outage_is_reported_once() {
     let store = Arc::new(failing_store());
     let clock = Arc::new(SetClock::at(1_000_000));
     let random = Arc::new(Counter::default());
@@ -64,14 +67,12 @@ async fn the_caller_learns_where_a_result_is_saved() {
         locked: Default::default(),
     };
     let plan = PlanToApply::InMemory { plan: Box::new(plan(&context).await.saved), paused: false };
-    let request = ApplyRequest { spill: Some(Arc::new(SpareDisk)), ..to_apply(plan, "run") };
+    let disk = Arc::new(SpareDisk::default());
+    let request = ApplyRequest { spill: Some(disk.clone()), ..to_apply(plan, "run") };
 
-    let outcome = crate::apply::apply(&context, request).await.unwrap();
+    let outcome = crate::apply::apply(&context, request, None, None).await.unwrap();
 
-    assert!(outcome.unended.is_some());
-    let diagnostics = outcome.diagnostics;
-    assert!(
-        diagnostics.iter().any(|error| error.detail.contains("/spare/result")),
-        "{diagnostics:?}"
-    );
+    assert!(store_outage(&outcome).is_some());
+    assert_eq!(*disk.0.lock().unwrap(), ["default/r/i/terraform_5fdata.a"]);
+    assert!(!outcome.diagnostics.has_errors(), "{:?}", outcome.diagnostics);
 }

@@ -2,7 +2,7 @@
 
 use crate::OperationContext;
 use crate::apply::PlanToApply;
-use crate::plan::PlanOutcome;
+use crate::plan::{PlanKind, PlanOutcome};
 use crate::tests::saved_plans::builtin_only;
 use crate::tests::usual_requests::{to_apply, to_plan};
 use async_trait::async_trait;
@@ -107,7 +107,7 @@ pub(crate) fn files(configuration: &str) -> Arc<dyn FileSystem> {
 pub(crate) async fn plan(context: &OperationContext) -> PlanOutcome {
     let (source, diagnostics) = source::from_directory(&*context.environment.files, Modules::All);
     assert!(diagnostics.is_empty(), "{diagnostics:?}");
-    let outcome = crate::plan::plan(context, to_plan(source)).await.unwrap();
+    let outcome = crate::plan::plan(context, to_plan(source), PlanKind::Ordinary).await.unwrap();
     assert!(!outcome.diagnostics.has_errors(), "{:?}", outcome.diagnostics);
     outcome
 }
@@ -143,7 +143,8 @@ async fn apply(server: &BucketServer, generation: &str) -> Costs {
     let context = estate(server, generation).await;
     server.take_received();
     let plan = PlanToApply::Saved { bytes: &bytes.bytes, verifier: &key };
-    let outcome = crate::apply::apply(&context, to_apply(plan, generation)).await.unwrap();
+    let outcome =
+        crate::apply::apply(&context, to_apply(plan, generation), None, None).await.unwrap();
     let applied = outcome.applied.unwrap_or_else(|| panic!("{:?}", outcome.verdicts));
     assert_eq!(applied.ending, Ending::Done, "{:?}", outcome.diagnostics);
     Costs::from_server(server)

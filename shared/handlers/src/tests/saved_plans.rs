@@ -2,7 +2,7 @@
 
 use crate::OperationContext;
 use crate::apply::{ApplyOutcome, PlanToApply};
-use crate::plan::PlanOutcome;
+use crate::plan::{PlanKind, PlanOutcome};
 use crate::tests::usual_requests::{to_apply, to_plan};
 use backends::RunError;
 use engine_model::environment::Environment;
@@ -80,7 +80,7 @@ impl Fixture {
     async fn plan(&self) -> PlanOutcome {
         let (source, diagnostics) = source::from_directory(&*self.files, Modules::All);
         assert!(diagnostics.is_empty(), "{diagnostics:?}");
-        crate::plan::plan(&self.context, to_plan(source)).await.unwrap()
+        crate::plan::plan(&self.context, to_plan(source), PlanKind::Ordinary).await.unwrap()
     }
 
     async fn saved(&self) -> Vec<u8> {
@@ -88,7 +88,7 @@ impl Fixture {
     }
 
     async fn apply(&self, plan: PlanToApply<'_>, run: &str) -> Result<ApplyOutcome, RunError> {
-        crate::apply::apply(&self.context, to_apply(plan, run)).await
+        crate::apply::apply(&self.context, to_apply(plan, run), None, None).await
     }
 
     pub(super) async fn apply_saved(
@@ -213,7 +213,7 @@ async fn an_apply_costs_few_writes_for_each_change_and_no_reads_for_what_stays()
 async fn state_elsewhere_is_refused_before_anything_is_written() {
     let fixture = fixture("terraform {\n  backend \"s3\" {}\n}\n");
     let (source, _) = source::from_directory(&*fixture.files, Modules::All);
-    let refused = crate::plan::plan(&fixture.context, to_plan(source)).await;
+    let refused = crate::plan::plan(&fixture.context, to_plan(source), PlanKind::Ordinary).await;
     assert!(matches!(refused, Err(RunError::ExistingState(_))));
     assert_eq!(fixture.keys("").await, 0);
 }

@@ -7,7 +7,6 @@ use crate::document::{Document, IfDamaged};
 use crate::keys;
 use crate::states::{RunStateError, RunStates};
 use engine_model::object::StoredObject;
-use engine_model::object::concealment::marked_path;
 use engine_model::state::State;
 use redaction::Redactor;
 use run_model::reference::EstateReference;
@@ -144,8 +143,7 @@ fn identifiers<'a>(
 ) -> ResourceIdentifiers<'a> {
     let is_public = |name: &str, value: &str| {
         let path = Path::attribute(name);
-        !object.sensitive_paths.iter().any(|sensitive| path.starts_with(&marked_path(sensitive).0))
-            && redactor.conceal(value) == value
+        !object.hidden_paths.hides(&path) && redactor.conceal(value) == value
     };
     let mut attributes = strings(&object.attributes);
     attributes.retain(|name, value| is_public(name, value));

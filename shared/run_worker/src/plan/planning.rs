@@ -69,7 +69,7 @@ pub(super) async fn plan(
         None if purpose == Purpose::Check => PlanKind::DriftCheck,
         None => PlanKind::Ordinary,
     };
-    let planning = handlers::plan::plan_of_kind(context, request, plan_kind);
+    let planning = handlers::plan::plan(context, request, plan_kind);
     let (outcome, cancelled_by) = log.record(step, inputs, Box::pin(planning)).await;
     step.redact(inputs);
     if let Some(by) = cancelled_by {

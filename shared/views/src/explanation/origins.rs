@@ -391,10 +391,7 @@ impl PlanIndex<'_> {
                 let member = self.saved.read_set.get(address);
                 let sensitive = is_sensitive_at(&mask, path)
                     || member.is_some_and(|member| member.looked_at.is_sensitive(path))
-                    || recorded
-                        .sensitive_paths
-                        .iter()
-                        .any(|hidden| path.starts_with(&concealment::marked_path(hidden).0));
+                    || recorded.hidden_paths.hides(path);
                 let before =
                     if sensitive { "(sensitive value)".to_owned() } else { one_line_json(was) };
                 Some(InstanceOutcome {

@@ -22,7 +22,7 @@ use engine_model::source::{self, Modules, Source};
 use engine_model::state::existing_state::NewEstate;
 use engine_transaction::transaction::{TransactionError, is_only_busy};
 use handlers::apply::{ApplyRequest, CallTiming, PlanToApply};
-use handlers::plan::PlanRequest;
+use handlers::plan::{PlanKind, PlanRequest};
 use handlers::refresh::RefreshSettings;
 use interrupts::Interrupts;
 use jiff::SignedDuration;
@@ -200,8 +200,9 @@ impl Scenario {
             suspected_drift: SuspectedDrift::default(),
             commit: None,
         };
-        let outcome =
-            handlers::plan::plan(&context, request).await.map_err(|error| error.to_string())?;
+        let outcome = handlers::plan::plan(&context, request, PlanKind::Ordinary)
+            .await
+            .map_err(|error| error.to_string())?;
         if outcome.diagnostics.has_errors() || !outcome.saved.plan.complete {
             let errors: Vec<String> = outcome
                 .diagnostics
@@ -311,7 +312,7 @@ impl Scenario {
         let person = self.interrupt(process, stop, interrupted);
         let outcome = tokio::select! {
             biased;
-            outcome = handlers::apply::apply(&context, request) => outcome,
+            outcome = handlers::apply::apply(&context, request, None, None) => outcome,
             () = person => return (Invoked::Over, String::new()),
         };
         // A process that was suspended past its deadline had no time to end cleanly.

@@ -9,15 +9,17 @@ pub mod plans;
 use engine_model::environment::clock::Clock;
 use engine_model::environment::identifiers::{PlanId, Principal, RunId};
 use engine_model::environment::random::Random;
+use engine_model::object::concealment::HiddenPaths;
 use engine_model::object::{ObjectStatus, StoredIdentity, StoredObject};
 use engine_model::record_format::body::{ClaimedAction, ClaimedObject};
-use engine_model::record_format::key::EstateName;
+use engine_model::record_format::key::{EstateKeys, EstateName};
+use engine_model::record_format::upgrade;
 use engine_model::state::InstanceState;
 use engine_model::transaction_config::TransactionConfig;
 use engine_transaction::estate::{Estate, EstateReading};
 use engine_transaction::recorder::Call;
 use engine_transaction::transaction::{Begun, Executing, Member, Transaction, TransactionRequest};
-use records::RecordStore;
+use records::{Key, RecordStore};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
@@ -80,12 +82,16 @@ pub fn object(id: &str) -> StoredObject {
         provider: provider(),
         schema_version: 3,
         attributes: format!(r#"{{"id":"{id}","big":12345678901234567890.125}}"#).into(),
-        sensitive_paths: vec![values::Path::attribute("id")],
+        hidden_paths: HiddenPaths {
+            sensitive: vec![values::Path::attribute("id")],
+            concealed: Vec::new(),
+        },
         identity: Some(StoredIdentity { schema_version: 1, attributes: r#"{"arn":"a"}"#.into() }),
         private: Arc::from(&b"\x00\xff private"[..]),
         dependencies: Arc::from([address("module.a.test_thing.base").config()]),
         create_before_destroy: true,
         prevent_destroy: false,
+        is_kept: false,
         status: ObjectStatus::Ready,
     }
 }
@@ -105,6 +111,7 @@ pub fn request(plan: &str, run: &str) -> TransactionRequest {
         approved_by: None,
         deadline: None,
         terms: TransactionConfig::default(),
+        commit: None,
     }
 }
 
@@ -156,4 +163,9 @@ pub async fn claiming(estate: &Estate, plan: &str, actions: &[(&str, ClaimedActi
 /// The call that creates, changes or deletes the current object.
 pub fn call(action: ClaimedAction) -> Call {
     Call::new(ClaimedObject::Current, action)
+}
+
+/// The key that releases before 0.1.4 gave a stray result.
+pub fn old_stray(keys: &EstateKeys, address: &ResourceInstance, run: &RunId) -> Key {
+    Key::new(upgrade::stray_folder(keys, address) + run.as_str()).unwrap()
 }

@@ -14,7 +14,7 @@ use engine_model::plan::clean::{RefreshScope, SuspectedDrift};
 use engine_model::plan::options::PlanOptions;
 use engine_model::state::existing_state::NewEstate;
 use handlers::drift::{Coverage, Question, Suspect, suspects};
-use handlers::plan::{PlanKind, PlanOutcome, PlanRequest, plan_of_kind};
+use handlers::plan::{PlanKind, PlanOutcome, PlanRequest};
 use handlers::refresh::{IndexAccess, RefreshSettings};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -160,7 +160,7 @@ async fn plan(session: &Session) -> Result<Planned, Failure> {
         suspected_drift: SuspectedDrift::default(),
         commit: None,
     };
-    let outcome = plan_of_kind(&estate.context, request, PlanKind::DriftCheck).await?;
+    let outcome = handlers::plan::plan(&estate.context, request, PlanKind::DriftCheck).await?;
     diagnostics.extend(outcome.diagnostics.clone());
     if !outcome.plan().complete && !diagnostics.has_errors() {
         diagnostics.push(interrupted("Nothing was changed."));

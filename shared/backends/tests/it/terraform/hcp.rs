@@ -245,7 +245,10 @@ async fn migrated(host: &str) -> Scene {
     let opened =
         Resolver::new(Arc::new(Nowhere), clock, random).open(&location, Opening::Create).await;
     let (estate, _) = opened.unwrap().unwrap();
-    estate.take_over(&state, "net", &Principal::from_stored("ada")).await.unwrap();
+    estate
+        .take_over(&state, &Default::default(), "net", &Principal::from_stored("ada"))
+        .await
+        .unwrap();
     scene
 }
 

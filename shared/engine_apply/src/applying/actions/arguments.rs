@@ -40,7 +40,8 @@ pub(super) async fn is_wanted(
     invocation: &ActionInvocation,
     object: Option<&Value>,
 ) -> Result<bool, Errors> {
-    let Some(triggered) = invocation.triggered().filter(|triggered| triggered.is_conditional)
+    let Some(triggered) =
+        invocation.triggered().filter(|triggered| triggered.is_conditional).cloned()
     else {
         return Ok(true);
     };

@@ -26,7 +26,7 @@ pub(in crate::applying) fn add_invocations(
     let detached = detach_triggering_resources(edges, plan);
     for invocation in &plan.changes.actions.all {
         let triggered = invocation.triggered();
-        if let Some(Triggered { resource, event, .. }) = &triggered
+        if let Some(Triggered { resource, event, .. }) = triggered
             && event.is_destroy()
         {
             let deletion = Vertex::Destroy(resource.clone(), deposed.get(resource).cloned());
@@ -61,7 +61,7 @@ pub(in crate::applying) fn add_invocations(
             for on in &awaited {
                 edges.graph.connect(id, *on);
             }
-            if let Some(condition) = pending_condition(configuration, &triggered)
+            if let Some(condition) = pending_condition(configuration, triggered)
                 && let Some(node) = configuration.get(&resource.module.path())
             {
                 edges.refer(id, node, condition);

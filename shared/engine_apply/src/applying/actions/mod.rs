@@ -196,7 +196,7 @@ impl Invocation<'_> {
         match walk.recorder.begin_invocation(id, &invocation.to_string()).await {
             Ok(()) => {}
             Err(CallRefused::Unrecorded(e)) => {
-                return self.halt(vec![Diagnostic::error(e.summary, e.detail)]).await;
+                return self.halt(vec![Diagnostic::from(e)]).await;
             }
             Err(_) => {
                 walk.leave();
@@ -212,7 +212,7 @@ impl Invocation<'_> {
         // The object is tainted before the result is recorded, so that a crash cannot skip that.
         let mut outcome = self.conclude(standing, errors).await;
         if let Err(e) = walk.recorder.end_invocation(id, standing).await {
-            self.report([Diagnostic::error(e.summary, e.detail)]);
+            self.report([Diagnostic::from(e)]);
             outcome = Outcome::Failed;
         }
         environment.hook(|hook| hook.post_invoke(invocation, error.as_deref()));
@@ -336,7 +336,7 @@ impl Invocation<'_> {
             }
         };
         if let Err(e) = walk.records.write(&*walk.recorder, address, step, taint).await {
-            self.report([Diagnostic::error(e.summary, e.detail)]);
+            self.report([Diagnostic::from(e)]);
         }
     }
 
@@ -353,7 +353,7 @@ impl Invocation<'_> {
         let Some(triggered) = self.invocation.triggered() else {
             return Vertex::Invoked(self.invocation.address.clone());
         };
-        let resource = triggered.resource;
+        let resource = triggered.resource.clone();
         if triggered.event.is_destroy() {
             let deposed = self.walk.deposed_key(&resource).cloned();
             Vertex::Destroy(resource, deposed)
@@ -367,7 +367,7 @@ impl Invocation<'_> {
     /// Where the invocation is configured.
     fn location(&self) -> Option<Span> {
         let configuration = &self.walk.context.configuration;
-        match self.invocation.cause() {
+        match &self.invocation.cause {
             Cause::Command { .. } => {
                 configuration.action(&self.invocation.address.config()).map(|block| block.span)
             }

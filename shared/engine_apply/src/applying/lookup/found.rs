@@ -30,7 +30,7 @@ impl MatchedObject {
     /// sensitive.
     pub(crate) fn shown_id(&self, claim: &Claim) -> Option<String> {
         let id = self.id.as_ref()?;
-        let claimed = claim.sensitive_paths.iter().filter_map(|path| path.to_path().ok());
+        let claimed = claim.marks.sensitive_paths.iter().filter_map(|path| path.to_path().ok());
         let by_schema = self.object.value.marked_paths().into_iter().map(|(path, _)| path);
         let value = self.object.value.unmark_deep();
         let mut secrets = claimed.chain(by_schema).filter_map(|path| path.get(&value));

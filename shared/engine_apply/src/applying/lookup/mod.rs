@@ -147,8 +147,8 @@ impl Settling<'_> {
             None => Locator::identity(self.schema, new.config),
         };
         let is_repeatable = self.overwrites();
-        // Do not list for an idempotent create, such as that of a setting. Earlier releases would
-        // mistake its claim for one with a key, and send the create again.
+        // Do not list for an idempotent create, such as that of a setting. Its claim could be
+        // mistaken for one with a key, and the create be sent again.
         let without_key = || {
             if !is_repeatable && self.can_list(new.config) {
                 Search::Listing

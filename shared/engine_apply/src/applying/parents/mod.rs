@@ -357,7 +357,7 @@ impl Parents {
             tracing::warn!(%address, "cannot encode the object with its side effects");
             return Written::LeftBehind;
         };
-        stored.set_kept(self.records.known_object(address).is_some_and(|known| known.is_kept()));
+        stored.set_kept(self.records.known_object(address).is_some_and(|known| known.is_kept));
         match self.records.refresh_known(address, stored).await {
             Ok(true) => Written::Value(object.value),
             Ok(false) => Written::LeftBehind,
@@ -459,8 +459,8 @@ fn child(
 
 /// Reports a failure to log changes. Returns whether there was none.
 fn warn(walk: &ApplyWalk, logged: Result<(), RecordError>) -> bool {
-    let Err(RecordError { summary, detail }) = logged else { return true };
-    walk.context.report([Diagnostic::warning(summary, detail)]);
+    let Err(error) = logged else { return true };
+    walk.context.report([Diagnostic::from(error).as_warning()]);
     false
 }
 

@@ -2,8 +2,8 @@
 
 mod cause;
 
-pub use cause::{Cause, InvocationTrigger, LifecycleTrigger, Triggered};
-pub use language::module::{ActionEvent, ActionOnFailure, TriggerEvent};
+pub use cause::{Cause, Triggered};
+pub use language::module::{ActionOnFailure, TriggerEvent};
 
 use super::deferral::{Deferred, DeferredChanges, reason_of};
 use std::cmp::Ordering;
@@ -20,8 +20,7 @@ pub struct ActionInvocation {
     pub address: ActionInstance,
     /// The provider configuration that carries it out.
     pub provider: ProviderConfigAddress,
-    /// The cause of the invocation.
-    pub trigger: InvocationTrigger,
+    pub cause: Cause,
     /// Its configuration as far as it is known, with marks. Write-only attributes are null, except
     /// for an action around a deletion, which is invoked with this value.
     pub config: Value,
@@ -30,7 +29,7 @@ pub struct ActionInvocation {
 impl ActionInvocation {
     /// Its unique id within a transaction.
     pub fn id(&self) -> String {
-        match self.cause() {
+        match &self.cause {
             Cause::Command { caller: None } => self.address.to_string(),
             Cause::Command { caller: Some(caller) } => format!("{} for {caller}", self.address),
             Cause::Change(Triggered { resource, event, block, position, .. }) => {
@@ -40,25 +39,13 @@ impl ActionInvocation {
     }
 
     /// The event of a create or an update that invokes it, if any.
-    pub fn lifecycle(&self) -> Option<&LifecycleTrigger> {
-        match &self.trigger {
-            InvocationTrigger::Lifecycle(trigger)
-                if self.triggered().is_some_and(|triggered| !triggered.event.is_destroy()) =>
-            {
-                Some(trigger)
-            }
-            _ => None,
-        }
-    }
-
-    /// Why it is invoked.
-    pub fn cause(&self) -> Cause {
-        Cause::from(&self.trigger)
+    pub fn lifecycle(&self) -> Option<&Triggered> {
+        self.triggered().filter(|triggered| !triggered.event.is_destroy())
     }
 
     /// The change that invokes it, unless `-invoke` does.
-    pub fn triggered(&self) -> Option<Triggered> {
-        match self.cause() {
+    pub fn triggered(&self) -> Option<&Triggered> {
+        match &self.cause {
             Cause::Change(triggered) => Some(triggered),
             Cause::Command { .. } => None,
         }
@@ -66,24 +53,24 @@ impl ActionInvocation {
 
     /// The instance that `caller` refers to.
     pub fn caller(&self) -> Option<&ResourceInstance> {
-        match &self.trigger {
-            InvocationTrigger::Lifecycle(trigger) => Some(&trigger.resource),
-            InvocationTrigger::Command => None,
+        match &self.cause {
+            Cause::Change(triggered) => Some(&triggered.resource),
+            Cause::Command { caller } => caller.as_ref(),
         }
     }
 
     /// Whether the change or the deletion that invokes it is deferred.
     pub fn is_deferred(&self, deferred: &DeferredChanges) -> bool {
         let Some(Triggered { resource, event, .. }) = self.triggered() else { return false };
-        reason_of(deferred, &resource).is_some()
-            || event.is_destroy() && deferred.contains_key(&Deferred::Deposed(resource))
+        reason_of(deferred, resource).is_some()
+            || event.is_destroy() && deferred.contains_key(&Deferred::Deposed(resource.clone()))
     }
 
     /// The sort key: by triggering instance, then those before its change, then in the order of
     /// execution.
     pub fn order(&self) -> impl Ord + use<> {
         let at = self.triggered().map(|Triggered { resource, event, block, position, .. }| {
-            (resource, !event.is_before(), event, block, position)
+            (resource.clone(), !event.is_before(), *event, *block, *position)
         });
         (at, self.address.clone(), self.caller().cloned())
     }
@@ -92,7 +79,7 @@ impl ActionInvocation {
 impl fmt::Display for ActionInvocation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let address = &self.address;
-        match self.cause() {
+        match &self.cause {
             Cause::Command { caller: None } => write!(f, "{address}"),
             Cause::Command { caller: Some(caller) } => {
                 write!(f, "{address} (called from {caller})")

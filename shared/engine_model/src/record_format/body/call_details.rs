@@ -3,23 +3,20 @@
 
 use super::fields::{CREATE, CreateIntent, DESTINATION};
 use super::{Claim, Destination, UnknownFields};
+use crate::record_format::upgrade;
 use serde_json::Value as Json;
 
 /// The details of a call in flight.
-///
-/// [`Claim`] is a released type that cannot gain a field, so they are stored in its
-/// `import_identity`, where releases kept only the key of a create.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct CallDetails {
-    /// `None` if a release stored the claim, or the provider did not say. A missing object then
-    /// proves nothing.
+    /// `None` if it is unknown. A missing object then proves nothing.
     pub destination: Option<Destination>,
     /// Set for a create whose object can be looked up or listed.
     pub create: Option<CreateIntent>,
 }
 
 impl CallDetails {
-    /// The value of a claim's `import_identity`.
+    /// The value of [`Claim::stored_details`].
     pub fn to_stored(&self) -> Option<Json> {
         let mut fields = UnknownFields::new();
         DESTINATION.write(&mut fields, self.destination.as_ref());
@@ -30,7 +27,7 @@ impl CallDetails {
 
 impl Claim {
     pub fn details(&self) -> CallDetails {
-        let Some(stored) = &self.import_identity else { return CallDetails::default() };
+        let Some(stored) = &self.stored_details else { return CallDetails::default() };
         let declared = stored.as_object().map(|fields| CallDetails {
             destination: DESTINATION.read(fields),
             create: CREATE.read(fields),
@@ -41,8 +38,7 @@ impl Claim {
         {
             return details;
         }
-        let create = CreateIntent { key: Some(stored.clone()), ..CreateIntent::default() };
-        CallDetails { destination: None, create: Some(create) }
+        upgrade::details_from_key(stored)
     }
 
     /// The intent of a create. It is empty if the claim has none.
@@ -63,7 +59,7 @@ impl Claim {
             create.values.take().is_some()
         });
         if had_values {
-            self.import_identity = details.to_stored();
+            self.stored_details = details.to_stored();
         }
         had_values
     }

@@ -12,7 +12,7 @@ pub struct ChecksBody {
     pub written_by: WrittenBy,
     /// The results, as in Terraform's state.
     pub results: Vec<CheckForm>,
-    /// Fields from newer releases. They are dropped when the results are written again.
+    /// Unknown fields. They are dropped when the results are written again.
     #[serde(flatten)]
     pub unknown: UnknownFields,
 }

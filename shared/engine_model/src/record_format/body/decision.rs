@@ -19,7 +19,7 @@ pub struct DecisionBody {
     /// The instance. Empty if the decision concerns the whole estate.
     pub address: String,
     pub decision: Decided,
-    /// Fields from newer releases, which are preserved.
+    /// Unknown fields, which are preserved.
     #[serde(flatten)]
     pub unknown: UnknownFields,
 }

@@ -33,7 +33,7 @@ pub struct EstateBody {
     /// If set, the estate cannot be planned or changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sealed: Option<Seal>,
-    /// The [declared fields](super::fields), and those of newer releases, which are preserved.
+    /// The [declared fields](super::fields), and unknown ones, which are preserved.
     #[serde(flatten)]
     pub unknown: UnknownFields,
 }

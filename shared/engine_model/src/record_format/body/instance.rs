@@ -1,5 +1,5 @@
 use super::fields::{Declaration, unreadable_in_call, unreadable_in_instance};
-use super::{Body, ObjectBody, PathBody, UnknownFields, WrittenBy};
+use super::{Body, ObjectBody, ObjectMarks, UnknownFields, WrittenBy};
 use crate::environment::identifiers::{PlanId, WriteId};
 use crate::object::DeposedKey;
 use crate::plan::changes::Action;
@@ -38,7 +38,7 @@ pub struct InstanceBody {
     /// A create in doubt, whose object may exist without being recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub doubt: Option<Doubt>,
-    /// The [declared fields](super::fields), and those of newer releases, which are preserved.
+    /// The [declared fields](super::fields), and unknown ones, which are preserved.
     #[serde(flatten)]
     pub unknown: UnknownFields,
 }
@@ -87,12 +87,11 @@ pub struct Claim {
     pub token: Option<String>,
     /// The stored form of the facts that are needed to settle the call in flight.
     /// [`Claim::details`] reads it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub import_identity: Option<serde_json::Value>,
-    /// The sensitive paths of the object being created. A provider does not report them if the
-    /// object is looked up later.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub sensitive_paths: Vec<PathBody>,
+    #[serde(rename = "import_identity", default, skip_serializing_if = "Option::is_none")]
+    pub stored_details: Option<serde_json::Value>,
+    /// The marks of the object being created.
+    #[serde(rename = "sensitive_paths", default, skip_serializing_if = "ObjectMarks::is_empty")]
+    pub marks: ObjectMarks,
     /// When the call began, in seconds since the epoch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub started: Option<i64>,
@@ -211,7 +210,7 @@ pub enum ClaimState {
     Applying,
     /// Its result is recorded.
     Done,
-    /// Plumbline stopped the provider during the call.
+    /// Plumbline stopped the provider during the call. This state is read, but never written.
     Unfinished,
 }
 
@@ -233,9 +232,9 @@ pub struct Doubt {
     /// The resources that it would depend on. They must not be deleted until the doubt is resolved.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub dependencies: Vec<String>,
-    /// The sensitive paths of the object that may exist.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub sensitive_paths: Vec<PathBody>,
+    /// The marks of the object that may exist.
+    #[serde(rename = "sensitive_paths", default, skip_serializing_if = "ObjectMarks::is_empty")]
+    pub marks: ObjectMarks,
     /// The deposed key of the object that it would replace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub put_aside: Option<String>,
@@ -251,7 +250,7 @@ impl Doubt {
             token: claim.token.clone(),
             unprovisioned: claim.provisioners.is_some(),
             dependencies: claim.dependencies.clone(),
-            sensitive_paths: claim.sensitive_paths.clone(),
+            marks: claim.marks.clone(),
             put_aside: claim.put_aside.clone(),
         }
     }
@@ -260,7 +259,10 @@ impl Doubt {
     /// configuration may have changed.
     pub fn complete(&self, object: &mut ObjectBody) {
         object.depend_on(&self.dependencies);
-        object.sensitive_paths.extend(self.sensitive_paths.iter().cloned());
+        object.sensitive_paths.extend(self.marks.sensitive_paths.iter().cloned());
+        if self.marks.is_kept {
+            object.keep();
+        }
         object.create_before_destroy |= self.put_aside.is_some();
     }
 }
@@ -271,8 +273,7 @@ impl Body for InstanceBody {
     }
 
     fn unreadable_fields(&self) -> Vec<Declaration> {
-        let call =
-            self.claim.as_ref().and_then(|claim| claim.import_identity.as_ref()?.as_object());
+        let call = self.claim.as_ref().and_then(|claim| claim.stored_details.as_ref()?.as_object());
         let mut unreadable = unreadable_in_instance(&self.unknown);
         unreadable.extend(call.into_iter().flat_map(unreadable_in_call));
         unreadable

@@ -31,7 +31,7 @@ pub struct JournalBody {
     /// Outputs that were written.
     #[serde(default)]
     pub outputs: Vec<String>,
-    /// The [declared fields](super::fields), and those of newer releases, which are preserved.
+    /// The [declared fields](super::fields), and unknown ones, which are preserved.
     #[serde(flatten)]
     pub unknown: UnknownFields,
 }
@@ -83,8 +83,8 @@ impl JournalBody {
         fields
     }
 
-    /// Whether the apply ended without errors. `None` for an attempt that paused, an edit of the
-    /// state, or an earlier release.
+    /// Whether the apply ended without errors. `None` if the journal does not say, as for an
+    /// attempt that paused or an edit of the state.
     pub fn succeeded(&self) -> Option<bool> {
         SUCCEEDED.read(&self.unknown)
     }

@@ -12,6 +12,7 @@ mod estate;
 pub mod fields;
 mod instance;
 mod journal;
+mod marks;
 mod object;
 mod output;
 mod path;
@@ -31,8 +32,8 @@ pub use instance::{
     ProvisionersStanding, RecordKind,
 };
 pub use journal::{JournalBody, JournalEntry, JournalOutcome};
-pub use object::SharedAddresses;
-pub use object::{IdentityBody, ObjectBody, ObjectStatusBody};
+pub use marks::ObjectMarks;
+pub use object::{IdentityBody, ObjectBody, ObjectStatusBody, SharedAddresses};
 pub use output::OutputBody;
 pub use path::{PathBody, StepBody};
 pub use plan_key::PlanKeyBody;

@@ -24,7 +24,7 @@ pub struct OutputBody {
     /// Whether it must not be shown.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub sensitive: bool,
-    /// Fields that the struct does not name. Those of newer releases are dropped when the output is
+    /// Fields that the struct does not name. Undeclared ones are dropped when the output is
     /// written again.
     #[serde(flatten)]
     pub unknown: UnknownFields,

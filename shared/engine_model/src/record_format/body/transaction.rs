@@ -46,7 +46,7 @@ pub struct TransactionBody {
     /// the plan is used only once.
     #[serde(default)]
     pub expires: i64,
-    /// The [declared fields](super::fields), and those of newer releases, which are preserved.
+    /// The [declared fields](super::fields), and unknown ones, which are preserved.
     #[serde(flatten)]
     pub unknown: UnknownFields,
 }

@@ -10,7 +10,7 @@ pub struct WorkspaceBody {
     /// Random for each write, so that a writer can recognise its own.
     pub write_id: WriteId,
     pub name: String,
-    /// Fields from newer releases, which are preserved.
+    /// Unknown fields, which are preserved.
     #[serde(flatten)]
     pub unknown: UnknownFields,
 }

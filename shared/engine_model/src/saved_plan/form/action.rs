@@ -104,7 +104,7 @@ impl ActionsForm {
 
 impl InvocationForm {
     fn from_invocation(invocation: &ActionInvocation) -> Result<InvocationForm, SavedPlanError> {
-        let (trigger, caller) = match invocation.cause() {
+        let (trigger, caller) = match invocation.cause.clone() {
             Cause::Change(triggered) => (Some(TriggerForm::from_triggered(triggered)), None),
             Cause::Command { caller } => (None, caller.map(|caller| caller.to_string())),
         };
@@ -130,7 +130,7 @@ impl InvocationForm {
             provider: shared
                 .provider(&self.provider)
                 .ok_or_else(|| damaged("the address of a provider's configuration"))?,
-            trigger: cause.into(),
+            cause,
             config: self.config.into_value()?,
         })
     }

@@ -2,13 +2,12 @@
 
 mod action;
 mod change;
-mod earlier;
 mod schema;
 mod set;
 mod state;
 mod value;
 
-use super::{Bundle, LockedProvider, RecordedOptions, SavedPlan, SavedPlanError};
+use super::{Bundle, LockedProvider, RecordedOptions, SavedPlan, SavedPlanError, upgrade};
 use crate::checks::{CheckForm, from_forms, to_forms};
 use crate::environment::identifiers::PlanId;
 use crate::plan::deferral::DeferralReason;
@@ -281,7 +280,7 @@ impl PlanForm {
             schemas: crate::plan::Schemas(schemas.collect::<Result<_, _>>()?),
             complete: self.complete,
         };
-        earlier::add_store(&mut plan);
+        upgrade::add_store(&mut plan);
         let snapshot: Vec<Verdict> =
             serde_json::from_slice(&self.snapshot).map_err(|_| damaged("a verdict"))?;
         let files =

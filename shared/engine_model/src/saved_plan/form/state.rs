@@ -1,5 +1,7 @@
 use super::value::{PathForm, ValueForm};
 use super::{damaged, instance};
+use crate::object::concealment::HiddenPaths;
+use crate::object::kept::KEPT_STEP;
 use crate::object::{DeposedKey, Object, ObjectStatus, StoredIdentity, StoredObject};
 use crate::plan::{RefreshedInstance, Seen};
 use crate::record_format::body::{ObjectStatusBody, SharedAddresses};
@@ -10,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use values::Path;
 use values::address::ResourceInstance;
 
 #[derive(Serialize, Deserialize)]
@@ -39,6 +42,7 @@ struct StoredForm {
     provider: String,
     schema_version: u64,
     attributes: Arc<str>,
+    /// The hidden paths, and then the mark of a kept object.
     sensitive_paths: Vec<PathForm>,
     identity: Option<StoredIdentity>,
     private: ByteBuf,
@@ -133,7 +137,11 @@ impl InstanceForm {
 
 impl StoredForm {
     fn from_object(object: &StoredObject) -> Result<StoredForm, SavedPlanError> {
-        let paths = object.sensitive_paths.iter().map(PathForm::from_path);
+        let mut paths = object.hidden_paths.to_list();
+        if object.is_kept {
+            paths.push(Path::attribute(KEPT_STEP));
+        }
+        let paths = paths.iter().map(PathForm::from_path);
         Ok(StoredForm {
             provider: object.provider.to_string(),
             schema_version: object.schema_version,
@@ -149,13 +157,17 @@ impl StoredForm {
     }
     fn into_object(self, shared: &mut SharedAddresses) -> Result<StoredObject, SavedPlanError> {
         let paths = self.sensitive_paths.into_iter().map(PathForm::into_path);
+        let mut paths: Vec<Path> = paths.collect::<Result<_, _>>()?;
+        let kept_mark = Path::attribute(KEPT_STEP);
+        let is_kept = paths.contains(&kept_mark);
+        paths.retain(|path| *path != kept_mark);
         Ok(StoredObject {
             provider: shared
                 .provider(&self.provider)
                 .ok_or_else(|| damaged("the address of a provider's configuration"))?,
             schema_version: self.schema_version,
             attributes: self.attributes,
-            sensitive_paths: paths.collect::<Result<_, _>>()?,
+            hidden_paths: HiddenPaths::from_list(paths),
             identity: self.identity,
             private: self.private.into_vec().into(),
             dependencies: shared
@@ -163,6 +175,7 @@ impl StoredForm {
                 .ok_or_else(|| damaged("the address of a dependency"))?,
             create_before_destroy: self.create_before_destroy,
             prevent_destroy: self.prevent_destroy,
+            is_kept,
             status: self.status.into(),
         })
     }

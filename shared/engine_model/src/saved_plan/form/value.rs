@@ -1,5 +1,5 @@
 use super::damaged;
-use crate::object::concealment;
+use crate::object::concealment::HiddenPaths;
 use crate::saved_plan::SavedPlanError;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
@@ -44,10 +44,10 @@ impl ValueForm {
         if marks.is_ephemeral() {
             return Err(SavedPlanError::Ephemeral { place: label() });
         }
-        let marked = if marks.is_empty() { Vec::new() } else { value.marked_paths() };
         Ok(ValueForm {
             value: encode(value)?,
-            sensitive: concealment::stored_paths(marked)
+            sensitive: HiddenPaths::from_value(value)
+                .to_list()
                 .iter()
                 .map(PathForm::from_path)
                 .collect::<Result<_, _>>()?,
@@ -60,7 +60,7 @@ impl ValueForm {
         }
         let paths: Vec<Path> =
             self.sensitive.into_iter().map(PathForm::into_path).collect::<Result<_, _>>()?;
-        Ok(concealment::mark_stored(&value, &paths))
+        Ok(HiddenPaths::from_list(paths).mark(&value))
     }
 }
 

@@ -44,8 +44,8 @@ pub struct PlanInputs {
     #[serde(default)]
     pub accounts: BTreeMap<String, Coordinate>,
     pub files: FileDigests,
-    /// Whether `providers` follows the lists of [`credentials`]. A plan of an earlier release is
-    /// validated by the rule that it was recorded with.
+    /// Whether `providers` follows the lists of [`credentials`]. If not, validation counts all
+    /// sensitive arguments as credentials.
     #[serde(default)]
     pub has_credential_lists: bool,
     /// By data source instance: the archives that were written while planning and that are used.
@@ -69,7 +69,7 @@ pub struct PlanInputs {
     /// Whether the changes depend on files that only the apply can find, so that no digest covers
     /// them.
     pub has_unknown_files: bool,
-    /// `None` in a plan of an earlier release.
+    /// Without them, the outputs have [no definitions](super::upgrade::output_definitions).
     #[serde(default)]
     pub assumptions: Option<Assumptions>,
 }

@@ -97,7 +97,7 @@ impl Call {
         let invocation = ActionInvocation {
             address: self.address,
             provider: self.declared.provider_address.clone(),
-            trigger: cause.into(),
+            cause,
             config: planned,
         };
         walk.outcome.invoked(invocation, &self.declared.schema);

@@ -227,8 +227,8 @@ impl<'a> Search<'a> {
         self.visit(Reader::ActionExpansion(address.containing()), Steps::new(), Extent::Keys);
         self.visit(Reader::Action(address.clone()), Steps::new(), Extent::Value);
         // Any other caller is changed by the plan, which then depends on it anyway.
-        if let Cause::Command { caller: Some(caller) } = invocation.cause() {
-            self.found.entry(caller).or_default().planned.insert(Steps::new());
+        if let Cause::Command { caller: Some(caller) } = &invocation.cause {
+            self.found.entry(caller.clone()).or_default().planned.insert(Steps::new());
         }
     }
 

@@ -140,13 +140,13 @@ fn object_differences(old: &StoredObject, new: &StoredObject) -> Vec<String> {
         }
     }
     let lifecycle = |object: &StoredObject| {
-        (object.create_before_destroy, object.prevent_destroy, object.is_kept())
+        (object.create_before_destroy, object.prevent_destroy, object.is_kept)
     };
     let others = [
         ("(status)", old.status != new.status),
         ("(provider)", old.provider != new.provider),
         ("(dependencies)", old.dependencies != new.dependencies),
-        ("(sensitivity)", old.hidden_paths().ne(new.hidden_paths())),
+        ("(sensitivity)", old.hidden_paths != new.hidden_paths),
         ("(lifecycle)", lifecycle(old) != lifecycle(new)),
     ];
     for (name, differs) in others {

@@ -225,8 +225,8 @@ impl HistoryLog {
         if previous.number + 1 != first.number {
             return Err(HistoryError::Incomplete(name.to_owned()));
         }
-        // A run without an entry may be of an earlier release, and have started from another such
-        // run's result. The serial rules that out if it rose by no more than the two steps of one
+        // A run without an entry may have started from the result of another run without
+        // one. The serial rules that out if it rose by no more than the two steps of one
         // transaction.
         let is_only_run = first.serial.saturating_sub(previous.serial) <= 2;
         if is_only_run || self.entries.iter().any(|stored| stored.entry.run == *run) {

@@ -2,7 +2,7 @@
 //! from the entry before.
 //!
 //! An entry is computed by comparing the records with the log, never from what a run meant to do.
-//! Whatever a crashed run, an earlier release or an editor has changed therefore enters the log
+//! Whatever a crashed run or any other writer has changed therefore enters the log
 //! before the next run replaces it. Each entry carries a checksum of the whole state, so a state
 //! that is rebuilt from the log is either exact or refused.
 

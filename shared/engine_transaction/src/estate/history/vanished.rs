@@ -82,8 +82,8 @@ impl Estate {
         if absent.is_empty() {
             return Ok(absent);
         }
-        // Earlier releases clean up tombstones without writing history, but their journals name
-        // what they removed. Without the journals, which the plan function may not read on
+        // A run that wrote no history may have cleaned up tombstones, but its journal names
+        // what it removed. Without the journals, which the plan function may not read on
         // Kubernetes, the instances count as vanished.
         let runs = self.history().await.unwrap_or_default();
         let attempts = runs.iter().flat_map(|run| &run.attempts);

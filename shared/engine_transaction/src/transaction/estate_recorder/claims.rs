@@ -7,12 +7,10 @@ use crate::estate::{Swapped, swap_instance};
 use crate::recorder::{Call, CallRefused, NothingMore, RecordError, Step};
 use crate::transaction::{ClaimStatus, MemberProgress, Progress, TransactionError};
 use engine_model::environment::identifiers::hexadecimal;
-use engine_model::hashing::{HashMap, HashSet};
-use engine_model::object::concealment::is_sensitive_path;
-use engine_model::object::kept;
+use engine_model::hashing::HashMap;
 use engine_model::record_format::body::{
-    Candidate, Claim, ClaimState, ClaimedAction, Doubt, InstanceBody, JournalOutcome, PathBody,
-    ProvisionersStanding, RecordKind, decode, encode,
+    Candidate, Claim, ClaimState, ClaimedAction, Doubt, InstanceBody, JournalOutcome, ObjectMarks,
+    PathBody, ProvisionersStanding, RecordKind, decode, encode,
 };
 use engine_model::state::InstanceState;
 use std::collections::BTreeMap;
@@ -83,10 +81,8 @@ impl EstateRecorder {
             state.deposed.insert(key.clone(), object);
         }
         if let Some(object) = &mut state.current {
-            let known_paths: HashSet<_> = object.sensitive_paths.iter().cloned().collect();
-            object.sensitive_paths.extend(
-                call.sensitive_paths.iter().filter(|path| !known_paths.contains(*path)).cloned(),
-            );
+            object.hidden_paths.add(&call.hidden_paths);
+            object.is_kept |= call.is_kept;
         }
         // An instance outside the write set has no claim, so its call is not recorded.
         if call.needs_announcement()
@@ -99,15 +95,12 @@ impl EstateRecorder {
             claim.state = ClaimState::Applying;
             claim.provider = call.provider.as_ref().map(ToString::to_string);
             claim.token = call.token.clone();
-            claim.import_identity = call.import_identity.clone();
+            claim.stored_details = call.details.to_stored();
             if call.action == ClaimedAction::Create {
-                let paths: Result<_, _> = call
-                    .sensitive_paths
-                    .iter()
-                    .filter(|path| is_sensitive_path(path) || kept::is_mark(path))
-                    .map(PathBody::from_path)
-                    .collect();
-                claim.sensitive_paths = paths.map_err(|reason| not_begun(address, &reason))?;
+                let paths: Result<_, _> =
+                    call.hidden_paths.sensitive.iter().map(PathBody::from_path).collect();
+                let sensitive_paths = paths.map_err(|reason| not_begun(address, &reason))?;
+                claim.marks = ObjectMarks { sensitive_paths, is_kept: call.is_kept };
             }
             claim.provisioners = call.provisioners;
             claim.started = Some(now);
@@ -168,10 +161,7 @@ impl EstateRecorder {
                 };
                 Err(refused(&by).into())
             }
-            Err(error) => {
-                let refusal = refused(&error);
-                Err(self.outage.note(&error.into(), refusal).into())
-            }
+            Err(error) => Err(refused(&error).note_outage(&error.into()).into()),
         }
     }
 
@@ -186,7 +176,6 @@ impl EstateRecorder {
         claim.attempt = self.attempt;
         claim.begun = true;
         match step {
-            Step::Unfinished => claim.state = ClaimState::Unfinished,
             Step::Provisioning => claim.state = ClaimState::Applying,
             Step::Between | Step::BeforeProvisioners => {
                 claim.state = ClaimState::Claimed;
@@ -198,24 +187,20 @@ impl EstateRecorder {
             Step::Done | Step::Failed => claim.state = ClaimState::Done,
         }
         claim.provisioners = match step {
-            Step::Unfinished => claim.provisioners,
             Step::BeforeProvisioners => Some(ProvisionersStanding::Pending),
             Step::Provisioning => Some(ProvisionersStanding::Begun),
             Step::Between | Step::Done | Step::Failed => None,
         };
         claim.failed |= step == Step::Failed;
-        if step != Step::Unfinished {
-            claim.token = None;
-            claim.import_identity = None;
-            claim.started = None;
-            claim.sensitive_paths.clear();
-            claim.provider = None;
-        }
+        claim.token = None;
+        claim.stored_details = None;
+        claim.started = None;
+        claim.marks = ObjectMarks::default();
+        claim.provider = None;
         let outcome = match step {
             Step::Provisioning => None,
             Step::Between | Step::Done | Step::BeforeProvisioners => Some(JournalOutcome::Recorded),
             Step::Failed => Some(JournalOutcome::Failed),
-            Step::Unfinished => Some(JournalOutcome::Unfinished),
         };
         // A change without a provider call has no journal entry yet.
         let mut journal = lock(&self.journal);

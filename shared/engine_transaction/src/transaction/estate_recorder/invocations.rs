@@ -23,13 +23,10 @@ impl EstateRecorder {
             skipped.extend_from_slice(ids);
             SKIPPED_INVOCATIONS.write(&mut body.unknown, Some(&skipped));
         });
-        written.await.map(|_| ()).map_err(|error| RecordError {
-            summary: "Skipped actions could not be recorded".into(),
-            detail: format!(
+        written.await.map(|_| ()).map_err(|error| RecordError::new("Skipped actions could not be recorded", format!(
                 "This update changes nothing, so its actions are skipped, but that could not be \
                  recorded: {error}. Plan and apply again."
-            ),
-        })
+            )))
     }
 
     /// Records that an action begins: one write.
@@ -85,12 +82,14 @@ impl EstateRecorder {
         };
         let now = self.estate.clock.seconds();
         lock(&self.journal).end_invocation(id, &shown, outcome, now);
-        written.map(|_| ()).map_err(|error| RecordError {
-            summary: "The result of an action could not be recorded".into(),
-            detail: format!(
-                "{shown} finished, but that could not be recorded: {error}. If this apply is \
+        written.map(|_| ()).map_err(|error| {
+            RecordError::new(
+                "The result of an action could not be recorded",
+                format!(
+                    "{shown} finished, but that could not be recorded: {error}. If this apply is \
                  resumed, the action is treated as in doubt."
-            ),
+                ),
+            )
         })
     }
 }
@@ -98,13 +97,13 @@ impl EstateRecorder {
 fn refused(shown: &str, error: &TransactionError) -> CallRefused {
     match error {
         TransactionError::TakenOver { .. } => crate::recorder::NothingMore::TakenOver.into(),
-        error => RecordError {
-            summary: "An action was not started".into(),
-            detail: format!(
+        error => RecordError::new(
+            "An action was not started",
+            format!(
                 "{shown} was not invoked because its start could not be recorded ({error}). \
                  Without that record, a crash would leave no trace of it."
             ),
-        }
+        )
         .into(),
     }
 }

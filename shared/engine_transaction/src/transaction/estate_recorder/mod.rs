@@ -11,7 +11,6 @@ use crate::estate::{Estate, EstateError, EstateHeader, EstateReading, RecordFact
 use crate::recorder::{
     Call, CallRefused, NothingMore, OutputsWritten, RecordError, Recorder, RecordsNow, Step,
 };
-use crate::transaction::outage::OutageErrors;
 use crate::transaction::{Lease, Member};
 use async_trait::async_trait;
 use claims::InstanceLocks;
@@ -64,7 +63,6 @@ pub struct EstateRecorder {
     header: Mutex<Option<EstateHeader>>,
     renames: Mutex<BTreeMap<ResourceInstance, ResourceInstance>>,
     journal: Mutex<Journal>,
-    outage: Arc<OutageErrors>,
 }
 
 pub(crate) struct RecorderStart<'a> {
@@ -77,7 +75,6 @@ pub(crate) struct RecorderStart<'a> {
     pub(crate) attempt: u32,
     pub(crate) members: Arc<BTreeMap<ResourceInstance, Member>>,
     pub(crate) lease: Arc<Lease>,
-    pub(crate) outage: Arc<OutageErrors>,
 }
 
 /// The last known content of one record, and the version that the next write must expect.
@@ -139,7 +136,6 @@ impl EstateRecorder {
             header: Mutex::default(),
             renames: Mutex::new(reading.renames()),
             journal: Mutex::default(),
-            outage: start.outage,
             estate,
             written_by,
             spill,
@@ -258,11 +254,7 @@ impl Recorder for EstateRecorder {
         lock(&self.journal).begin(address, &ClaimedObject::Current, ClaimedAction::Forget, now);
     }
 
-    async fn doubt(&self, address: &ResourceInstance, claim: &Claim) -> Result<(), RecordError> {
-        self.doubt_with(address, claim, Vec::new()).await
-    }
-
-    async fn doubt_with(
+    async fn doubt(
         &self,
         address: &ResourceInstance,
         claim: &Claim,
@@ -327,12 +319,12 @@ impl Recorder for EstateRecorder {
             Ok(RecordsNow { state: reading.state, alone })
         };
         read.await.map_err(|error| {
-            let summary = "The outputs could not be evaluated".into();
+            let summary = "The outputs could not be evaluated";
             let detail = format!(
                 "Other runs were active, and the records could not be read again: {error}. The \
                  resources are recorded; run `{PLUMB} apply` again."
             );
-            self.outage.note(&error, RecordError { summary, detail })
+            RecordError::new(summary, detail).note_outage(&error)
         })
     }
 
@@ -353,7 +345,7 @@ impl Recorder for EstateRecorder {
         let failed = |name: &str, error: EstateError| {
             let summary = format!("The output {name} could not be recorded");
             let detail = format!("{error}. The resources are recorded; run `{PLUMB} apply` again.");
-            self.outage.note(&error, RecordError { summary, detail })
+            RecordError::new(summary, detail).note_outage(&error)
         };
         let mut outcome = OutputsWritten::Unchanged;
         for (name, value) in outputs {
@@ -393,12 +385,9 @@ impl Recorder for EstateRecorder {
             return Ok(());
         }
         let version = known_checks.version.clone().unwrap_or_default();
-        self.estate.write_checks(checks, &version, &self.written_by).await.map_err(|error| RecordError {
-            summary: "The check results could not be recorded".into(),
-            detail: format!(
+        self.estate.write_checks(checks, &version, &self.written_by).await.map_err(|error| RecordError::new("The check results could not be recorded", format!(
                 "{error}. Everything else is recorded; the next apply evaluates the checks again."
-            ),
-        })
+            )))
     }
 }
 

@@ -176,7 +176,7 @@ impl EstateRecorder {
                 // The next plan reads the object again.
                 if yields {
                     let cause = error.into();
-                    return Err(self.outage.note(&cause, unwritable(address, &cause)));
+                    return Err(unwritable(address, &cause).note_outage(&cause));
                 }
                 let mut body = body;
                 let saved_for = SavedFor { key: key.to_string(), version: expected.clone() };
@@ -205,7 +205,7 @@ impl EstateRecorder {
             return None;
         }
         object.prevent_destroy = wanted.prevent_destroy;
-        object.set_kept(wanted.is_kept());
+        object.set_kept(wanted.is_kept);
         let version = Some(slot.version.clone());
         Some(InstanceState { current: Some(object), version, ..(*slot.state).clone() })
     }
@@ -275,7 +275,7 @@ impl EstateRecorder {
         body.claim = None;
         let run: &RunId = &self.written_by.run;
         let key =
-            self.estate.keys.new_stray(address, run).map_err(|e| unwritable(address, &e.into()))?;
+            self.estate.keys.stray(address, run).map_err(|e| unwritable(address, &e.into()))?;
         let encoded = encode(&key, &body).map_err(|e| unwritable(address, &e.into()))?;
         let expected = slot.stray.clone().unwrap_or_default();
         match swap_instance(&*self.estate.store, &key, encoded.clone(), &expected).await {
@@ -329,11 +329,11 @@ impl EstateRecorder {
                 quoted = shell_quoted(&address)
             ),
         };
-        let reported = RecordError {
-            summary: format!("The result for {address} could not be recorded"),
-            detail: format!("{error}. {whereabouts}"),
-        };
-        if is_saved { self.outage.note(&error.into(), reported) } else { reported }
+        let reported = RecordError::new(
+            format!("The result for {address} could not be recorded"),
+            format!("{error}. {whereabouts}"),
+        );
+        if is_saved { reported.note_outage(&error.into()) } else { reported }
     }
 }
 

@@ -7,7 +7,6 @@
 mod stored;
 
 use super::lease::Lease;
-use super::outage::OutageErrors;
 use crate::estate::{Estate, EstateError};
 use engine_model::environment::stop::{Stop, StopLevel};
 use engine_model::plan::Plan;
@@ -34,8 +33,6 @@ pub struct Turns {
     slots: Mutex<BTreeMap<Key, Arc<Slot>>>,
     next_cleanup: AtomicI64,
     has_waited: AtomicBool,
-    /// Shared with the transaction's recorder.
-    pub outage: Arc<OutageErrors>,
 }
 
 #[derive(Default)]
@@ -96,7 +93,6 @@ impl Turns {
             stored: StoredTurns { estate: estate.clone(), config, lineage, own: own_body },
             lease,
             slots: Mutex::default(),
-            outage: Arc::default(),
             next_cleanup: AtomicI64::new(estate.now() + CLEANUP_INTERVAL),
             has_waited: AtomicBool::new(false),
         }

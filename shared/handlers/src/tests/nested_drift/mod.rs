@@ -5,7 +5,7 @@ mod server;
 use super::saved_plans::{Fixture, fixture};
 use super::usual_requests::to_plan;
 use crate::drift::suspects;
-use crate::plan::PlanRequest;
+use crate::plan::{PlanKind, PlanRequest};
 use engine_model::plan::PlanMode;
 use engine_model::plan::options::PlanOptions;
 use engine_model::saved_plan::SavedPlan;
@@ -50,7 +50,8 @@ impl Deployment {
         let (source, diagnostics) = source::from_directory(&files, Modules::All);
         assert!(diagnostics.is_empty(), "{diagnostics:?}");
         let request = PlanRequest { options, ..to_plan(source) };
-        let planned = crate::plan::plan(&self.fixture.context, request).await.unwrap();
+        let planned =
+            crate::plan::plan(&self.fixture.context, request, PlanKind::Ordinary).await.unwrap();
         assert!(!planned.diagnostics.has_errors(), "{:?}", planned.diagnostics);
         planned.saved
     }

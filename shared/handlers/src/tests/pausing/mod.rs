@@ -10,6 +10,7 @@ mod validation_reads;
 
 use crate::OperationContext;
 use crate::apply::{ApplyOutcome, ApplyRequest, CallTiming, PlanToApply, apply};
+use crate::plan::PlanKind;
 use crate::tests::usual_requests::{to_apply, to_plan};
 use cloud::{Cloud, World};
 use engine_model::environment::Environment;
@@ -82,7 +83,8 @@ impl Fixture {
         let (source, diagnostics) = source::from_directory(&*files, Modules::All);
         assert!(diagnostics.is_empty(), "{diagnostics:?}\n{configuration}");
         self.context.environment.files = files;
-        let planned = crate::plan::plan(&self.context, to_plan(source)).await.unwrap();
+        let planned =
+            crate::plan::plan(&self.context, to_plan(source), PlanKind::Ordinary).await.unwrap();
         assert!(!planned.diagnostics.has_errors(), "{:?}\n{configuration}", planned.diagnostics);
         planned.saved.encode(&self.key).await.unwrap().bytes.to_vec()
     }
@@ -100,7 +102,7 @@ impl Fixture {
         let timing = Some(CallTiming { started, settings, handover: self.handover });
         let request =
             ApplyRequest { deadline: Some(Deadline::at(end)), timing, ..to_apply(plan, "run") };
-        Box::pin(apply(&self.context, request)).await.unwrap()
+        Box::pin(apply(&self.context, request, None, None)).await.unwrap()
     }
 
     async fn apply(&mut self, configuration: &str) {

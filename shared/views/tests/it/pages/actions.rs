@@ -3,9 +3,8 @@
 use super::{options, page, scenes};
 use engine_model::plan::Plan;
 use engine_model::plan::actions::{
-    ActionInvocation, ActionInvocations, InvocationTrigger, LifecycleTrigger,
+    ActionInvocation, ActionInvocations, ActionOnFailure, Cause, TriggerEvent, Triggered,
 };
-use language::module::ActionEvent;
 use serde_json::json;
 use std::sync::Arc;
 use values::schema::{Attribute, Block, Schema};
@@ -18,16 +17,24 @@ use views::run_report::{DiffRow, PlanReport, RunReport};
 
 const TRIGGERING: &str = "module.service.aws_lb.front";
 
-fn triggered() -> InvocationTrigger {
+fn triggered() -> Cause {
     let resource = TRIGGERING.parse().unwrap();
-    let event = ActionEvent::AfterCreate;
-    InvocationTrigger::Lifecycle(LifecycleTrigger { resource, event, block: 0, position: 0 })
+    let event = TriggerEvent::AfterCreate;
+    let on_failure = ActionOnFailure::Halt;
+    Cause::Change(Triggered {
+        resource,
+        event,
+        block: 0,
+        position: 0,
+        on_failure,
+        is_conditional: false,
+    })
 }
 
-fn invoking(trigger: InvocationTrigger) -> Plan {
+fn invoking(cause: Cause) -> Plan {
     let mut plan = scenes::plan();
     let provider = plan.changes.resources[0].provider.clone();
-    if trigger == InvocationTrigger::Command {
+    if matches!(cause, Cause::Command { .. }) {
         plan.changes.resources.clear();
     }
     let arguments = [
@@ -45,12 +52,7 @@ fn invoking(trigger: InvocationTrigger) -> Plan {
     let ty = (provider.provider.clone(), "aws_grant".into());
     let address = "module.service.action.aws_grant.a".parse().unwrap();
     plan.changes.actions = ActionInvocations {
-        all: vec![ActionInvocation {
-            address,
-            provider,
-            trigger,
-            config: Value::object(arguments),
-        }],
+        all: vec![ActionInvocation { address, provider, cause, config: Value::object(arguments) }],
         schemas: [(ty, Arc::new(Schema { version: 0, block }))].into(),
     };
     plan
@@ -62,8 +64,8 @@ fn run(report: PlanReport) -> RunReport {
 
 #[test]
 fn every_view_shows_arguments_and_hides_secrets() {
-    for trigger in [triggered(), InvocationTrigger::Command] {
-        let plan = invoking(trigger);
+    for cause in [triggered(), Cause::Command { caller: None }] {
+        let plan = invoking(cause);
         let view = PlanView::new(&plan);
         let mut text = Vec::new();
         views::plan_text::write_plan(&view, TextOptions::default(), &mut text).unwrap();

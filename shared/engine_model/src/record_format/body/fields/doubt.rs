@@ -71,15 +71,6 @@ impl Candidate {
         Candidate { id: None, reason, basis: Basis::Unchecked, object: None, caution: None }
     }
 
-    /// The object that an earlier release recorded only because its name matched.
-    pub(crate) fn recorded_by_name(attributes: &str, has_sensitive_values: bool) -> Candidate {
-        let attributes = crate::stored_json::parse(attributes).ok();
-        let id = attributes.and_then(|members| Some(members.get("id")?.as_str()?.to_owned()));
-        let reason = "an earlier release of Plumbline found it without checking who created it";
-        let shown_id = if has_sensitive_values { None } else { id };
-        Candidate::found(shown_id, reason.into())
-    }
-
     /// Says what was found, and why it was not adopted.
     pub fn finding(&self) -> String {
         if self.basis == Basis::Unchecked {
@@ -95,15 +86,11 @@ impl Candidate {
     }
 }
 
-/// The part of a doubt that earlier releases do not know.
+/// The candidates of a doubt.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct DoubtDetails {
-    /// The doubt's transaction. Earlier releases keep this field when they end a doubt, so it may
-    /// belong to an older one.
+    /// The doubt's transaction. The details may outlast their doubt, so they count only if this
+    /// matches.
     pub(crate) transaction: PlanId,
     pub(crate) candidates: Vec<Candidate>,
-    /// Until this time, in seconds since the epoch, a takeover by release 0.1.4 or earlier may be
-    /// updating the found object in order to adopt it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub reserved_until: Option<i64>,
 }

@@ -1,7 +1,8 @@
-//! Declares every stored field that the released structs of the bodies do not name.
+//! Declares the fields of records that are read one by one.
 //!
-//! Those structs cannot grow, so these fields are kept in their `unknown` maps, where earlier
-//! releases preserve them. To store a new fact, add a line here. Never change a field's type.
+//! They stay in a body's `unknown` map as they were stored, so one that is unreadable can be named,
+//! with the consequence of losing it. To store a new fact, add a line here. Never change a field's
+//! type.
 
 mod applied_commits;
 mod call;
@@ -96,7 +97,7 @@ fields! { unreadable_in_estate:
     /// By instance address, the outside changes that no person has accepted.
     UNACCEPTED_CHANGES: BTreeMap<String, ObjectDrift> = "unaccepted_changes", Essential,
         "outside changes that an apply has already recorded count as accepted";
-    /// The digests of such rules and attachments, which earlier releases stored without objects.
+    /// The digests of such rules and attachments that are stored without their objects.
     UNACCEPTED_DRIFT: BTreeSet<String> = "unaccepted_drift", Essential,
         "outside changes that an apply has already recorded count as accepted";
     HISTORY: HistorySummary = "history", Essential,
@@ -133,7 +134,7 @@ fields! { unreadable_in_instance:
     /// Only in the file of a result that could not be written.
     SAVED_FOR: SavedFor = "saved_for", Optional, "only `adopt -from` records the result";
     DOUBT_DETAILS: DoubtDetails = "doubt_details", Essential,
-        "the doubt lists no candidates, and does not wait for an apply that is adopting one";
+        "the doubt lists no candidates";
 }
 
 // These are kept in a claim's `import_identity`. No attribute of an identity starts with `$`.

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 pub struct RecordedDefinition {
     pub digest: String,
     /// The digest that includes the arguments of data sources. `None` if the output uses none, or
-    /// an earlier release wrote the definition.
+    /// the definition was recorded without it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub with_data: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -18,7 +18,7 @@ use engine_model::transaction_config::TransactionConfig as Terms;
 use engine_transaction::estate::Estate;
 use handlers::OperationContext;
 use handlers::apply::{ApplyRequest, PlanToApply};
-use handlers::plan::PlanRequest;
+use handlers::plan::{PlanKind, PlanRequest};
 use handlers::refresh::RefreshSettings;
 use language::diagnostics::Diagnostics;
 use language::files::Memory;
@@ -145,7 +145,7 @@ impl Case {
             suspected_drift: SuspectedDrift::default(),
             commit: None,
         };
-        let outcome = handlers::plan::plan(&context, request).await.unwrap();
+        let outcome = handlers::plan::plan(&context, request, PlanKind::Ordinary).await.unwrap();
         assert!(!outcome.diagnostics.has_errors(), "{:?}", outcome.diagnostics);
         let diagnostics = identities.check(&outcome.saved, &configuration);
         (outcome.saved, diagnostics)
@@ -177,7 +177,7 @@ impl Case {
         let is_fixed = has_estate_roles && needs_fixed_session(file.contents_for_showing());
         let session = if is_fixed { FIXED_SESSION } else { RUN_SESSION };
         let (context, _) = self.step(self.roles[2], session);
-        let outcome = handlers::apply::apply(&context, request).await.unwrap();
+        let outcome = handlers::apply::apply(&context, request, None, None).await.unwrap();
         assert_eq!(outcome.applied?.ending, Ending::Done);
         Some(session)
     }

@@ -118,7 +118,9 @@ async fn a_released_stray_that_matches_an_entry_is_named_before_any_work() {
     protect(&mut scene, "*-production");
     let run = scene.begin("r1", Mode::Deploy).await;
     let address = "terraform_data.to-production".parse().unwrap();
-    let key = EstateKeys::new("", &run.estate.0).unwrap().stray(&address, &run.run).unwrap();
+    let keys = EstateKeys::new("", &run.estate.0).unwrap();
+    let folder = engine_model::record_format::upgrade::stray_folder(&keys, &address);
+    let key = records::Key::new(folder + run.run.as_str()).unwrap();
     let stores = scene.environment.stores(&run.estate.0).await.unwrap();
     stores.records.put_if_absent(&key, "{}".into()).await.unwrap();
     let text = refusal(&scene, &run).await;

@@ -88,7 +88,11 @@ async fn changes_by_terraform_after_the_migration_stop_plan_and_apply() {
     let main = in_bucket(&server);
     let migrated = engine_model::state_file::read(state(3, "old").as_bytes()).unwrap();
     let by = Principal::from_stored("ada");
-    estate(&scene, "network").await.take_over(&migrated, "net", &by).await.unwrap();
+    estate(&scene, "network")
+        .await
+        .take_over(&migrated, &Default::default(), "net", &by)
+        .await
+        .unwrap();
     let run = success(plan(&scene, "r1", Mode::Deploy, &main).await);
 
     server.put("net", state(4, "theirs"));
@@ -175,7 +179,10 @@ async fn a_prefix_that_is_added_after_the_handover_names_another_state() {
         [("type", "gcs"), ("bucket", "b")].map(|(name, value)| (name.to_owned(), value.to_owned()));
     let estate = estate(&scene, "network").await.for_backend(BackendLocation(recorded.into()));
     let migrated = engine_model::state_file::read(state(3, "old").as_bytes()).unwrap();
-    estate.take_over(&migrated, "net", &Principal::from_stored("ada")).await.unwrap();
+    estate
+        .take_over(&migrated, &Default::default(), "net", &Principal::from_stored("ada"))
+        .await
+        .unwrap();
     let main = format!(
         "terraform {{\nbackend \"gcs\" {{\nbucket = \"b\"\nprefix = \"p\"\n}}\n}}\n{OUTPUT}"
     );
@@ -199,7 +206,11 @@ async fn the_backends_state_is_kept_as_the_mirror() {
     let scene = scene(&format!("{DEPLOYMENT}approvals.required = false\nmirror = 'backend'"));
     let migrated = engine_model::state_file::read(state(3, "old").as_bytes()).unwrap();
     let by = Principal::from_stored("ada");
-    estate(&scene, "network").await.take_over(&migrated, "net", &by).await.unwrap();
+    estate(&scene, "network")
+        .await
+        .take_over(&migrated, &Default::default(), "net", &by)
+        .await
+        .unwrap();
     let run = success(plan(&scene, "r1", Mode::Deploy, &main).await);
     assert!(matches!(scene.apply(&run).await, Answer::Success { .. }));
     let mirror: serde_json::Value = serde_json::from_slice(&server.state().unwrap()).unwrap();

@@ -83,7 +83,7 @@ fn keys_of(estate: &EstateName, records: &EstateName, label: &str) -> Vec<String
     let name = label.replace(['.', '@'], "-");
     for address in [format!("aws_route.to-{name}"), format!("module.m[\"{label}\"].app_x.y")] {
         let address = address.parse().unwrap();
-        built.extend([keys.instance(&address), keys.new_stray(&address, &run)]);
+        built.extend([keys.instance(&address), keys.stray(&address, &run)]);
     }
     let mut keys: Vec<_> = built.into_iter().map(|key| key.unwrap().to_string()).collect();
     for row in TABLE {

@@ -19,7 +19,7 @@ use engine_model::transaction_config::TransactionConfig;
 use engine_transaction::estate::Estate;
 use handlers::OperationContext;
 use handlers::apply::{ApplyOutcome, ApplyRequest, CallTiming, PlanToApply};
-use handlers::plan::PlanRequest;
+use handlers::plan::{PlanKind, PlanRequest};
 use handlers::refresh::RefreshSettings;
 use language::files::Memory;
 use records::{Key, MemoryStore, Method, Record, RecordStore, StoreError};
@@ -135,7 +135,8 @@ impl Scene {
             suspected_drift: SuspectedDrift::default(),
             commit: None,
         };
-        let outcome = Box::pin(handlers::plan::plan(&context, request)).await.unwrap();
+        let outcome =
+            Box::pin(handlers::plan::plan(&context, request, PlanKind::Ordinary)).await.unwrap();
         assert!(outcome.saved.plan.complete, "{blocks:?}\n{:?}", outcome.diagnostics);
         Apply { who: user, plan: outcome.saved, context, is_saved: true, time_limit: None }
     }
@@ -199,7 +200,7 @@ impl Apply {
             spill: None,
             timing: Some(CallTiming { started, settings, handover: Duration::ZERO }),
         };
-        Box::pin(handlers::apply::apply(&context, request)).await.unwrap()
+        Box::pin(handlers::apply::apply(&context, request, None, None)).await.unwrap()
     }
 
     /// Invokes the apply until it has succeeded. Returns how often it paused.

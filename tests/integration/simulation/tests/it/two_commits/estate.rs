@@ -26,7 +26,7 @@ use engine_transaction::estate::{Estate, EstateReading};
 use engine_transaction::transaction::TransactionError;
 use handlers::OperationContext;
 use handlers::apply::{ApplyOutcome, ApplyRequest, PlanToApply};
-use handlers::plan::PlanRequest;
+use handlers::plan::{PlanKind, PlanRequest};
 use handlers::refresh::RefreshSettings;
 use handlers::state_edits::edit::Editor;
 use language::files::Memory;
@@ -271,7 +271,8 @@ impl MemoryEstate {
             suspected_drift: SuspectedDrift::default(),
             commit: commit.map(Into::into),
         };
-        let outcome = Box::pin(handlers::plan::plan(&context, request)).await.unwrap();
+        let outcome =
+            Box::pin(handlers::plan::plan(&context, request, PlanKind::Ordinary)).await.unwrap();
         assert!(outcome.saved.plan.complete, "{files:?}\n{:?}", outcome.diagnostics);
         (outcome.saved, format!("{:?}", outcome.diagnostics))
     }
@@ -325,5 +326,5 @@ async fn apply_as(
         spill: None,
         timing: None,
     };
-    Box::pin(handlers::apply::apply(context, request)).await
+    Box::pin(handlers::apply::apply(context, request, None, None)).await
 }

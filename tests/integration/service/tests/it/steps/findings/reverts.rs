@@ -2,7 +2,7 @@
 
 use super::estate::{Estate, add_drift, changed};
 use crate::steps::success;
-use engine_model::plan::actions::{ActionInvocation, InvocationTrigger};
+use engine_model::plan::actions::{ActionInvocation, Cause};
 use engine_model::plan::changes::Action;
 use engine_model::saved_plan::SavedPlan;
 use run_model::author::Author;
@@ -185,7 +185,7 @@ async fn the_plan_decides_and_not_the_findings() {
         plan.plan.changes.actions.all.push(ActionInvocation {
             address: "action.terraform_ping.a".parse().unwrap(),
             provider: plan.plan.changes.resources[0].provider.clone(),
-            trigger: InvocationTrigger::Command,
+            cause: Cause::Command { caller: None },
             config: values::Value::null(values::Type::Dynamic),
         });
     };

@@ -1,41 +1,70 @@
-mod form;
-
 use super::{BodyError, PathBody};
 use crate::hashing::HashMap;
-use crate::object::{ObjectStatus, StoredIdentity, StoredObject, kept};
+use crate::object::concealment::HiddenPaths;
+use crate::object::{ObjectStatus, StoredIdentity, StoredObject};
+use crate::record_format::upgrade;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use form::ObjectForm;
 use records::Key;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::value::RawValue;
 use std::sync::Arc;
+use values::Path;
 use values::address::{ConfigResource, ProviderConfigAddress, ResourceInstance};
 
 /// One object of a resource instance.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(from = "ObjectForm", into = "ObjectForm")]
+#[serde(remote = "Self")]
 pub struct ObjectBody {
     /// The provider configuration that manages it.
     pub provider: String,
     /// Version of the schema that the values follow.
     pub schema_version: u64,
     /// Identity of the remote object.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub identity: Option<IdentityBody>,
     /// The attributes, as the provider's schema has them.
     pub values: Box<RawValue>,
-    /// As [`StoredObject::sensitive_paths`].
+    /// As [`HiddenPaths::sensitive`].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sensitive_paths: Vec<PathBody>,
+    /// As [`HiddenPaths::concealed`].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub concealed_paths: Vec<PathBody>,
     /// The provider's private data, in base64.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub private: String,
     /// Resources that its configuration referred to.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub dependencies: Vec<String>,
     /// Whether its replacement is created first.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub create_before_destroy: bool,
-    /// Whether deleting it was forbidden.
+    /// Whether deleting it was forbidden. Always set together with `skip_destroy`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub prevent_destroy: bool,
+    /// Whether it is [kept](crate::object::kept).
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    skip_destroy: bool,
     /// Whether it is ready, tainted or incomplete.
     pub status: ObjectStatusBody,
+}
+
+// `remote = "Self"` derives both functions as inherent ones, so that reading can add a step.
+impl Serialize for ObjectBody {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        ObjectBody::serialize(self, serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for ObjectBody {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<ObjectBody, D::Error> {
+        let mut body = ObjectBody::deserialize(deserializer)?;
+        if upgrade::take_copied_kept_mark(&mut body.sensitive_paths) || body.skip_destroy {
+            body.keep();
+        }
+        Ok(body)
+    }
 }
 
 /// Identity of a remote object.
@@ -113,6 +142,13 @@ impl ObjectBody {
         }
     }
 
+    /// Marks the object as kept. `prevent_destroy` makes a program that does not know the mark
+    /// refuse to delete it.
+    pub(crate) fn keep(&mut self) {
+        self.skip_destroy = true;
+        self.prevent_destroy = true;
+    }
+
     /// Adds the resources to its dependencies.
     pub(crate) fn depend_on(&mut self, resources: &[String]) {
         let new: Vec<String> = resources
@@ -139,19 +175,18 @@ impl ObjectBody {
                 values: raw(&identity.attributes, "identity values")?,
             }),
         };
-        let sensitive_paths = object.sensitive_paths.iter().map(PathBody::from_path);
         Ok(ObjectBody {
             provider: object.provider.to_string(),
             schema_version: object.schema_version,
             identity,
             values: raw(&object.attributes, "attributes")?,
-            sensitive_paths: sensitive_paths.collect::<Result<_, _>>().map_err(|_| {
-                BodyError::unwritable(key, "a sensitive path contains an unknown value")
-            })?,
+            sensitive_paths: encode_paths(key, &object.hidden_paths.sensitive)?,
+            concealed_paths: encode_paths(key, &object.hidden_paths.concealed)?,
             private: STANDARD.encode(&object.private),
             dependencies: object.dependencies.iter().map(ToString::to_string).collect(),
             create_before_destroy: object.create_before_destroy,
-            prevent_destroy: object.prevent_destroy,
+            prevent_destroy: object.prevent_destroy || object.is_kept,
+            skip_destroy: object.is_kept,
             status: object.status.into(),
         })
     }
@@ -176,12 +211,10 @@ impl ObjectBody {
                 .ok_or_else(|| damaged("its provider address is invalid"))?,
             schema_version: self.schema_version,
             attributes: Box::<str>::from(self.values).into(),
-            sensitive_paths: self
-                .sensitive_paths
-                .iter()
-                .map(PathBody::to_path)
-                .collect::<Result<_, _>>()
-                .map_err(|_| damaged("a sensitive path cannot be read"))?,
+            hidden_paths: HiddenPaths {
+                sensitive: decode_paths(key, &self.sensitive_paths)?,
+                concealed: decode_paths(key, &self.concealed_paths)?,
+            },
             identity: self.identity.map(|identity| StoredIdentity {
                 schema_version: identity.schema_version,
                 attributes: Box::<str>::from(identity.values).into(),
@@ -195,6 +228,7 @@ impl ObjectBody {
                 .ok_or_else(|| damaged("a dependency is not a valid resource address"))?,
             create_before_destroy: self.create_before_destroy,
             prevent_destroy: self.prevent_destroy,
+            is_kept: self.skip_destroy,
             status: self.status.into(),
         })
     }
@@ -203,15 +237,24 @@ impl ObjectBody {
     /// find and delete the object.
     #[must_use]
     pub fn minimal(&self) -> ObjectBody {
-        let mut sensitive_paths = self.sensitive_paths.clone();
-        sensitive_paths.retain(|path| path.to_path().is_ok_and(|path| kept::is_mark(&path)));
         ObjectBody {
             values: RawValue::NULL.to_owned(),
-            sensitive_paths,
+            sensitive_paths: Vec::new(),
+            concealed_paths: Vec::new(),
             status: ObjectStatusBody::Incomplete,
             ..self.clone()
         }
     }
+}
+
+fn encode_paths(key: &Key, paths: &[Path]) -> Result<Vec<PathBody>, BodyError> {
+    let encoded: Result<_, _> = paths.iter().map(PathBody::from_path).collect();
+    encoded.map_err(|_| BodyError::unwritable(key, "a sensitive path contains an unknown value"))
+}
+
+fn decode_paths(key: &Key, paths: &[PathBody]) -> Result<Vec<Path>, BodyError> {
+    let decoded: Result<_, _> = paths.iter().map(PathBody::to_path).collect();
+    decoded.map_err(|_| BodyError::damaged(key, "a sensitive path cannot be read"))
 }
 
 impl From<ObjectStatus> for ObjectStatusBody {

@@ -1,13 +1,27 @@
-//! Brings the objects in a plan of an earlier release up to the builtin provider's schema, with
-//! which they are validated and applied.
+//! Reads the plans of earlier releases.
 
-use crate::object::terraform_data::{SCHEMA, STORE, TYPE, is_data, with_null_store};
+use super::inputs::OutputDefinition;
+use crate::object::terraform_data::{SCHEMA, STORE, TYPE, is_data};
 use crate::plan::Plan;
+use crate::plan::changes::Action;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::address::{ProviderAddress, ResourceMode};
 use values::{PathStep, Value};
 
-/// Adds `store` to every `terraform_data`, if the plan's schema lacks it.
+/// The earlier engines whose plans this one is tested to apply. Releases 0.1.0 to 0.1.2 all
+/// recorded the same version.
+pub(super) const COMPATIBLE_ENGINES: [&str; 2] = ["0.1.0", "0.1.3"];
+
+/// The output definitions of a plan without [assumptions](super::inputs::Assumptions). It has no
+/// digests of them, so only the values of the outputs that it changes can be compared.
+pub fn output_definitions(plan: &Plan) -> BTreeMap<String, OutputDefinition> {
+    let changed = plan.changes.outputs.iter().filter(|(_, change)| change.action != Action::NoOp);
+    changed.map(|(name, _)| (name.to_string(), OutputDefinition::default())).collect()
+}
+
+/// Adds `store` to every `terraform_data`, if the plan's schema lacks it. The objects are validated
+/// and applied with the builtin provider's current schema.
 pub(super) fn add_store(plan: &mut Plan) {
     let key = (ProviderAddress::builtin(), ResourceMode::Managed, Arc::from(TYPE));
     match plan.schemas.0.get_mut(&key) {
@@ -29,6 +43,16 @@ pub(super) fn add_store(plan: &mut Plan) {
             }
         }
     }
+}
+
+/// An object of an earlier release, with a null `store`.
+fn with_null_store(object: &Value) -> Value {
+    let Some((members, block)) = object.as_map().zip(SCHEMA.block.blocks.get(STORE)) else {
+        return if object.is_null() { SCHEMA.null() } else { object.clone() };
+    };
+    let mut members = members.clone();
+    members.entry(STORE.into()).or_insert_with(|| block.empty_value());
+    Value::object(members).with_marks(object.marks())
 }
 
 /// Those releases planned an unknown `output` if `input` became null.
