@@ -58,65 +58,6 @@ impl ActionBlock {
     }
 }
 
-/// An event of a create or an update that can invoke actions.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum ActionEvent {
-    /// The instance is about to be created.
-    BeforeCreate,
-    /// The instance has been created.
-    AfterCreate,
-    /// The instance is about to be updated in place.
-    BeforeUpdate,
-    /// The instance has been updated in place.
-    AfterUpdate,
-}
-
-impl ActionEvent {
-    /// The name in configuration, such as `before_create`.
-    pub fn as_str(self) -> &'static str {
-        TriggerEvent::from(self).as_str()
-    }
-
-    /// The name in Terraform's JSON output, such as `BeforeCreate`.
-    pub fn as_json(self) -> &'static str {
-        TriggerEvent::from(self).as_json()
-    }
-
-    /// Whether the event comes before the change to the instance.
-    pub fn is_before(self) -> bool {
-        TriggerEvent::from(self).is_before()
-    }
-
-    /// Parses a name such as `before_create`.
-    pub fn from_name(name: &str) -> Option<ActionEvent> {
-        TriggerEvent::from_name(name)?.released()
-    }
-}
-
-impl From<ActionEvent> for TriggerEvent {
-    fn from(event: ActionEvent) -> TriggerEvent {
-        match event {
-            ActionEvent::BeforeCreate => TriggerEvent::BeforeCreate,
-            ActionEvent::AfterCreate => TriggerEvent::AfterCreate,
-            ActionEvent::BeforeUpdate => TriggerEvent::BeforeUpdate,
-            ActionEvent::AfterUpdate => TriggerEvent::AfterUpdate,
-        }
-    }
-}
-
-impl TriggerEvent {
-    /// The event in the released type, which lacks those of a deletion.
-    pub fn released(self) -> Option<ActionEvent> {
-        match self {
-            TriggerEvent::BeforeCreate => Some(ActionEvent::BeforeCreate),
-            TriggerEvent::AfterCreate => Some(ActionEvent::AfterCreate),
-            TriggerEvent::BeforeUpdate => Some(ActionEvent::BeforeUpdate),
-            TriggerEvent::AfterUpdate => Some(ActionEvent::AfterUpdate),
-            TriggerEvent::BeforeDestroy | TriggerEvent::AfterDestroy => None,
-        }
-    }
-}
-
 /// An `action_trigger` block.
 #[derive(Clone, Debug)]
 pub struct ActionTrigger {

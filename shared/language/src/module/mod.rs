@@ -52,7 +52,7 @@ use foldhash::fast::RandomState;
 use indexmap::IndexMap;
 use values::address::{Action, Resource};
 
-pub use action::{ActionBlock, ActionEvent, ActionTrigger, TriggeredAction, TriggeredKey};
+pub use action::{ActionBlock, ActionTrigger, TriggeredAction, TriggeredKey};
 pub use address::{is_reserved, reserved};
 pub use declaration_order::in_declaration_order;
 pub use early::EarlyScope;
