@@ -3,7 +3,7 @@
 
 use bootstrap::{Failure, Function, Handled, conclude};
 use lambda_runtime::LambdaEvent;
-use run_control::dispatch::{Dispatcher, Request, Response, WithMachine};
+use run_control::dispatch::{Dispatcher, Request, Response};
 use run_control::network::repository_hosts;
 use run_control::render::EarlyRenderInvocation;
 use run_control::render::RenderInvocation;
@@ -26,9 +26,7 @@ async fn handle(
     let run = match &request {
         Request::Render(RenderInvocation { run, .. })
         | Request::RenderEarly(EarlyRenderInvocation { run, .. })
-        | Request::Report(WithMachine { invocation: ReportInvocation { run, .. }, .. }) => {
-            Some(run.clone())
-        }
+        | Request::Report(ReportInvocation { run, .. }) => Some(run.clone()),
         _ => None,
     };
     let result = Box::pin(dispatch(&function, request)).await;

@@ -9,8 +9,7 @@ use crate::order::{
     Starter,
 };
 use crate::render::{
-    EarlyRenderInvocation, RenderInvocation, Rendered, render_early, render_for_state_machine,
-    wants_early_plan,
+    EarlyRenderInvocation, RenderInvocation, Rendered, render, render_early, wants_early_plan,
 };
 use crate::report::report;
 use crate::sweep::report_sweep;
@@ -40,9 +39,9 @@ pub enum Request {
     Render(RenderInvocation),
     RenderEarly(EarlyRenderInvocation),
     Order(OrderInvocation),
-    Report(WithMachine<ReportInvocation>),
+    Report(ReportInvocation),
     Sweep(SweepInvocation),
-    Delivery(WithMachine<DeliveryInvocation>),
+    Delivery(DeliveryInvocation),
     Window(WindowInvocation),
     Reconcile(ReconcileInvocation),
     StartRuns(StartInvocation),
@@ -56,17 +55,6 @@ pub struct AnnounceInvocation {
     pub announce: RunReference,
     /// The ARN of the state machine.
     machine: String,
-}
-
-/// A request together with the state machine's ARN. The wrapper is needed because the request types
-/// are public and cannot gain a field without breaking their callers.
-#[derive(Debug, Deserialize)]
-pub struct WithMachine<T> {
-    /// The ARN of the state machine. An execution that began before an update of the deployment
-    /// does not name it.
-    machine: Option<String>,
-    #[serde(flatten)]
-    pub invocation: T,
 }
 
 /// The step that compares branches with their estates every five minutes.
@@ -90,12 +78,12 @@ impl Request {
                 };
                 Subject::for_run(step, run)
             }
-            Request::Report(request) => Subject::for_step("report", &request.invocation.run),
+            Request::Report(request) => Subject::for_step("report", &request.run),
             Request::Sweep(request) => {
                 Subject::for_task("report the drift scan", &request.drift.id)
             }
             Request::Delivery(request) => {
-                Subject::for_task("deliver a message", &request.invocation.delivery.id)
+                Subject::for_task("deliver a message", &request.delivery.id)
             }
             Request::Window(WindowInvocation { window, .. }) => Subject {
                 estate: Some(window.estate.0.to_string()),
@@ -117,8 +105,8 @@ impl Request {
             | Request::Window(WindowInvocation { machine, .. })
             | Request::StartRuns(StartInvocation { machine, .. })
             | Request::Reconcile(ReconcileInvocation { machine, .. }) => Some(machine),
-            Request::Report(WithMachine { machine, .. })
-            | Request::Delivery(WithMachine { machine, .. }) => machine.as_deref(),
+            Request::Report(ReportInvocation { machine, .. })
+            | Request::Delivery(DeliveryInvocation { machine, .. }) => machine.as_deref(),
             Request::Render(_)
             | Request::RenderEarly(_)
             | Request::Sweep(_)
@@ -131,14 +119,13 @@ impl Request {
 #[serde(untagged)]
 pub enum Response {
     Step(Answer),
-    /// The plan needs an approval, for which the state machine waits this long. An execution of an
-    /// earlier release ignores the time, and waits for a day.
+    /// The plan needs an approval, for which the state machine waits this long.
     AwaitApproval {
         #[serde(flatten)]
         answer: Answer,
         wait_seconds: i64,
     },
-    /// The plan needs no separate validation. An execution of an earlier release ignores the flag.
+    /// The plan needs no separate validation.
     ApplyAtOnce {
         #[serde(flatten)]
         answer: Answer,
@@ -146,8 +133,7 @@ pub enum Response {
     },
     Order(OrderAnswer),
     /// The run has to wait for other estates. The flag tells the state machine to make a
-    /// provisional plan meanwhile, which a person can approve in advance. Executions that were
-    /// started by a release without this feature ignore the flag.
+    /// provisional plan meanwhile, which a person can approve in advance.
     PlanEarly {
         #[serde(flatten)]
         answer: OrderAnswer,
@@ -224,7 +210,7 @@ impl Dispatcher<'_> {
                 Response::Order(OrderAnswer::Success)
             }
             Request::Render(invocation) => {
-                let rendering = render_for_state_machine(environment, invocation, Some(hosts));
+                let rendering = render(environment, invocation, Some(hosts));
                 let Rendered { answer, is_new_and_short } = Box::pin(rendering).await?;
                 match answer {
                     answer @ Answer::Success { .. } if is_new_and_short => {
@@ -284,12 +270,10 @@ impl Dispatcher<'_> {
             Request::Refusal(invocation) => {
                 Response::Refusal(Box::pin(after_refusal(environment, invocation)).await?)
             }
-            Request::Report(WithMachine { invocation, .. })
-                if is_trial(&invocation.run.estate.0) =>
-            {
+            Request::Report(invocation) if is_trial(&invocation.run.estate.0) => {
                 Response::Step(Box::pin(trial::report(environment, invocation)).await?)
             }
-            Request::Report(WithMachine { invocation, .. }) => {
+            Request::Report(invocation) => {
                 let outbox = self.outbox(can_start).await?;
                 if invocation.run.mode == Mode::Plan {
                     let coordinator = self.coordinator().await?;
@@ -320,7 +304,7 @@ impl Dispatcher<'_> {
                 }
                 Response::Outbox(outbox.response(Some(reported.answer)))
             }
-            Request::Delivery(WithMachine { invocation, .. }) => {
+            Request::Delivery(invocation) => {
                 let outbox = self.outbox(can_start).await?;
                 failures.extend(Box::pin(outbox.deliver(&invocation.delivery)).await?);
                 failures.extend(outbox.start_executions(self.executions).await);

@@ -11,7 +11,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 use vcs::host::{Discussion, Merge, MergedPullRequest, RepositoryHost};
-use vcs::markers::{PLANS, Signature, marker};
+use vcs::markers::upgrade::estate_marker;
+use vcs::markers::{PLANS, Signature};
 
 /// For how many seconds runs share a response that should not change.
 const SETTLED_LIFETIME: i64 = 15 * 60;
@@ -108,7 +109,7 @@ impl Merges {
         let own_prefix = signature.prefix(PLANS);
         let request = self.host.discussion(merge, &own_prefix);
         let discussion = shared(&self.states, key(&subject), lifetime, request).await?;
-        merge.clone().with(discussion, &marker(estate)).map(Some)
+        merge.clone().with(discussion, &estate_marker(estate)).map(Some)
     }
 
     async fn has_all_of(&self, merge: &Merge) -> Result<bool, HostError> {

@@ -61,6 +61,14 @@ pub struct RenderInvocation {
     pub response: Value,
 }
 
+/// The result of [`render`].
+pub struct Rendered {
+    pub answer: Answer,
+    /// Whether the plan has just been made, and in one invocation. The checks of `apply` then fit
+    /// into one too, so a separate validation would only repeat them.
+    pub(crate) is_new_and_short: bool,
+}
+
 /// Checks a run's plan against its recorded request, renders it, and decides whether the run waits
 /// for an approval. For a plan-only run, it also copies the messages from planning into the run's
 /// state. With `hosts`, a pull request's review can approve the plan.
@@ -68,21 +76,6 @@ pub struct RenderInvocation {
 /// # Errors
 /// On a transient failure. Other failures are returned as an [`Answer`].
 pub async fn render(
-    environment: &FunctionEnvironment,
-    invocation: RenderInvocation,
-    hosts: Option<&RepositoryHosts>,
-) -> Result<Answer, StepError> {
-    Ok(render_for_state_machine(environment, invocation, hosts).await?.answer)
-}
-
-pub(crate) struct Rendered {
-    pub(crate) answer: Answer,
-    /// Whether the plan has just been made, and in one invocation. The checks of `apply` then fit
-    /// into one too, so a separate validation would only repeat them.
-    pub(crate) is_new_and_short: bool,
-}
-
-pub(crate) async fn render_for_state_machine(
     environment: &FunctionEnvironment,
     RenderInvocation { run, response }: RenderInvocation,
     hosts: Option<&RepositoryHosts>,
@@ -384,7 +377,7 @@ pub(crate) async fn ensure_rendered(
     }
     let invocation =
         RenderInvocation { run: run.clone(), response: serde_json::json!({"run": run}) };
-    match render(environment, invocation, None).await? {
+    match render(environment, invocation, None).await?.answer {
         Answer::Failed { .. } => Err(StepError::Mismatched),
         _ => Ok(()),
     }

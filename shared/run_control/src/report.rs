@@ -43,7 +43,7 @@ pub async fn report<F>(
 where
     F: Future<Output = Vec<Result<Box<dyn Notifier>, NotifyError>>>,
 {
-    let ReportInvocation { run, outcome, code, task_token } = invocation;
+    let ReportInvocation { run, outcome, code, task_token, .. } = invocation;
     let states = environment.run_states().await?;
     if outcome == Outcome::Planned && run.mode == Mode::Drift {
         findings::settle(environment, &states, &run).await?;

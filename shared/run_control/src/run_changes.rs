@@ -32,7 +32,7 @@ pub(crate) async fn record(
     if origin.changes.is_none() && adds_nothing(origin, ledger, &changes, commit) {
         return Ok(());
     }
-    // The ledgers of earlier releases have no titles.
+    // A ledger may lack the title of a change.
     for change in changes.applies.listed.iter_mut().chain(&mut changes.undoes.listed) {
         if change.title.is_none() && origin.rollback.is_none() && change.commit == commit {
             change.title.clone_from(&origin.title);

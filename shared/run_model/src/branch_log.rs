@@ -38,7 +38,7 @@ pub struct Move {
     pub after: String,
     /// The last commit of its push. Pushes that were found together without webhooks count as one.
     pub push: String,
-    /// The title of the commit `after`, if the move adds it. Earlier releases stored none.
+    /// The title of the commit `after`, if the move adds it and the title is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub title: Option<Title>,
     /// The commits that it adds, oldest first.

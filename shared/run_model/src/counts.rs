@@ -1,6 +1,5 @@
 //! The change counts of a plan. Code works with [`PlanCounts`]. Stored records and API responses
-//! have them in two fields, `changes` ([`ChangeCounts`]) and `record_changes` ([`RecordChanges`]),
-//! because earlier releases refuse unknown fields in the first.
+//! have them in two fields, `changes` ([`ChangeCounts`]) and `record_changes` ([`RecordChanges`]).
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

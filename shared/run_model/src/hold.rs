@@ -2,7 +2,7 @@
 
 use crate::reference::EstateReference;
 use engine_model::environment::identifiers::RunId;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 use std::fmt;
 use values::remedy::Remedy;
 use views::product::shell_word;
@@ -81,7 +81,7 @@ pub enum Problem {
 
 /// The causes of a hold, oldest first. Without any, there is no hold.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize)]
-pub struct HoldReasons(Vec<HoldReason>);
+pub struct HoldReasons(pub(crate) Vec<HoldReason>);
 
 impl HoldReasons {
     pub fn is_empty(&self) -> bool {
@@ -184,27 +184,6 @@ impl FromIterator<HoldReason> for HoldReasons {
         let mut all = HoldReasons::default();
         all.extend(reasons);
         all
-    }
-}
-
-/// Earlier releases stored one reason, `true` for any reason, or the ID of the stopped run.
-impl<'de> Deserialize<'de> for HoldReasons {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<HoldReasons, D::Error> {
-        #[derive(Deserialize)]
-        #[serde(untagged)]
-        enum Stored {
-            Reasons(Vec<HoldReason>),
-            Reason(HoldReason),
-            IsHeld(bool),
-            Stopped(RunId),
-        }
-        Ok(HoldReasons(match Option::<Stored>::deserialize(from)? {
-            Some(Stored::Reasons(reasons)) => reasons,
-            Some(Stored::Reason(reason)) => vec![reason],
-            Some(Stored::IsHeld(true)) => vec![HoldReason::Unconfirmed],
-            Some(Stored::Stopped(run)) => vec![HoldReason::Stopped { run }],
-            Some(Stored::IsHeld(false)) | None => Vec::new(),
-        }))
     }
 }
 

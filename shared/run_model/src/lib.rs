@@ -47,5 +47,6 @@ pub mod title;
 pub mod toml_text;
 pub mod trial;
 pub mod trigger;
+mod upgrade;
 pub mod used_outputs;
 pub mod used_paths;

@@ -10,6 +10,7 @@ use crate::source::Commit;
 use crate::status::Status;
 use crate::title::Title;
 use crate::trigger::DriftTrigger;
+use crate::upgrade::{RollbackTitle, SupersededRuns};
 use crate::used_outputs::UsedOutputs;
 use engine_model::environment::identifiers::RunId;
 use schemars::JsonSchema;
@@ -31,9 +32,8 @@ pub struct RunOrder {
     /// field in [`Origin`](crate::origin::Origin).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rollback: Option<String>,
-    /// A copy of that commit's title.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) rollback_title: Option<Title>,
+    pub(crate) rollback_title: Option<RollbackTitle>,
     /// A copy of the changes that it applies or undoes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) changes: Option<RunChanges>,
@@ -58,10 +58,8 @@ pub struct RunOrder {
     /// The run that blocked it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub blocked_by: Option<Blocker>,
-    /// The older runs that this run supersedes. Only earlier releases wrote this field; the
-    /// estate's ledger now tracks superseded runs.
-    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    pub supersedes: BTreeSet<RunId>,
+    #[serde(skip_serializing_if = "SupersededRuns::is_empty")]
+    pub(crate) supersedes: SupersededRuns,
     /// The estates downstream, for the run of a pull request, a destroy or a rollback.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub downstream: BTreeSet<EstateReference>,

@@ -1,7 +1,7 @@
 //! The origin of a run: what was requested, by whom, and which source archive was fetched for it.
 //!
 //! Functions that run providers can write run states, so no permission may depend on a state. They
-//! cannot write origins. A run that started before origins existed has none.
+//! cannot write origins.
 
 use crate::artifact::ArtifactReference;
 use crate::author::{Author, Retried};
@@ -20,6 +20,7 @@ use crate::source::{Commit, RunSource};
 use crate::state::{NewRun, previous_commit};
 use crate::title::Title;
 use crate::trigger::DriftTrigger;
+use crate::upgrade::RollbackTitle;
 use engine_model::environment::identifiers::{Principal, RunId};
 use engine_model::saved_plan::SavedPlan;
 use project_settings::Approvals;
@@ -67,7 +68,7 @@ pub struct Origin {
     pub requested: i64,
     /// The plan to apply, if an earlier run made it.
     pub plan: Option<PlanReference>,
-    /// The run that made that plan. Earlier releases did not record it.
+    /// The run that made that plan, if it is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub planned_by: Option<RunId>,
     /// The commit, once it is known. It never changes, even if a ref moves.
@@ -105,9 +106,8 @@ pub struct Origin {
     /// For a rollback, the newer commit whose changes it undoes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollback: Option<String>,
-    /// The title of that commit. Only earlier releases wrote it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub rollback_title: Option<Title>,
+    pub rollback_title: Option<RollbackTitle>,
     /// The hold under which its plan was rendered, or that of the run that it repeats.
     #[serde(default, alias = "unconfirmed", skip_serializing_if = "HoldReasons::is_empty")]
     pub hold: HoldReasons,

@@ -6,8 +6,8 @@ use crate::counts::PlanCounts;
 use crate::order::{Blocker, UpstreamRun};
 use crate::reference::{EstateReference, PlanReference};
 use crate::runner::{StepLocation, StepName};
+use crate::upgrade::SupersededRuns;
 use crate::used_outputs::UsedOutputs;
-use engine_model::environment::identifiers::RunId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -53,8 +53,7 @@ pub struct RunProgress {
     pub blocked_by: Option<Blocker>,
     /// The earlier stage whose run it waits for, or was blocked by.
     pub held_by_stage: Option<String>,
-    /// Only earlier releases use this. It is kept when a state is rewritten.
-    pub(crate) supersedes: BTreeSet<RunId>,
+    pub(crate) supersedes: SupersededRuns,
     /// The estates downstream, for the run of a pull request.
     pub downstream: BTreeSet<EstateReference>,
     /// The outputs of other estates that its configuration uses.

@@ -177,6 +177,9 @@ pub struct ReportInvocation {
     /// The token that resumes the execution, if the run is waiting for approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub task_token: Option<String>,
+    /// The ARN of the state machine. Without it, the request cannot start or wake executions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub machine: Option<String>,
 }
 
 /// The input of `fetch`, `plan`, `validate` and `apply`.

@@ -116,8 +116,8 @@ impl<R: AnyRequest> Run<R> {
 }
 
 impl Run {
-    /// The request, if it was stored as an origin. A run of a release that stored none has only the
-    /// copy in its state.
+    /// The request, if it was stored as an origin. Otherwise the run has only the copy in its
+    /// state.
     pub fn origin(&self) -> Option<&Origin> {
         self.has_origin.then_some(&self.request)
     }

@@ -12,7 +12,7 @@ const ENVIRONMENT: &str = "{env}";
 pub struct SettingsChange {
     changed: BTreeSet<String>,
     removed: BTreeSet<String>,
-    /// Only those that are known to be new. Earlier releases stored none.
+    /// Only those that are known to be new.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     added: BTreeSet<String>,
 }

@@ -1,7 +1,6 @@
 //! The stored form of a run's state, and the parameters of a new run.
 //!
-//! [`RunState`] is a released type with public fields. Working code uses a [`Run`](crate::run::Run)
-//! instead.
+//! [`RunState`] defines the JSON of the record. All other code uses a [`Run`](crate::run::Run).
 
 use crate::artifact::ArtifactReference;
 use crate::author::Author;
@@ -76,9 +75,6 @@ pub struct RunState {
     /// Who cancelled it. Once this is set, no further step starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cancelled_by: Option<Principal>,
-    /// Who asked the run to stop. This is stored only in the run's `Origin`.
-    #[serde(skip)]
-    pub stopped_by: Option<Principal>,
     /// The newer push's run that replaced it. Once this is set, no further step starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub superseded_by: Option<RunId>,
@@ -124,35 +120,13 @@ impl RunState {
         }
     }
 
-    /// The reference that the state machine passes between steps.
-    pub fn reference(&self) -> RunReference {
-        RunReference {
-            run: self.run.clone(),
-            estate: self.estate.clone(),
-            mode: self.mode,
-            bundle: self.bundle.clone(),
-            plan: self.plan.clone(),
-        }
-    }
-
-    /// Whether it was cancelled or superseded. No further step starts, but it may not have ended
-    /// yet.
-    pub fn is_stopped(&self) -> bool {
-        self.cancelled_by.is_some() || self.superseded_by.is_some()
-    }
-
     /// The run's commit. `None` for an upload, or a revision that is not resolved yet.
-    pub fn commit(&self) -> Option<&Commit> {
+    pub(crate) fn commit(&self) -> Option<&Commit> {
         match &self.source {
             RunSource::Commit(commit) => Some(commit),
             RunSource::Revision(_) => self.resolved.as_ref(),
             RunSource::Bundle(_) => None,
         }
-    }
-
-    /// The logins or addresses of those who pushed or wrote its commits.
-    pub fn logins(&self) -> impl Iterator<Item = &str> {
-        self.author.login().into_iter().chain(self.authors.iter().map(String::as_str))
     }
 }
 

@@ -1,7 +1,6 @@
 //! The payloads of a drift scan (`Sweep` in the code), and the result of one of its checks.
 
 use crate::link::link;
-use crate::reference::{Answer, ReportInvocation};
 use crate::run::{AnyRequest, Run};
 use engine_model::environment::identifiers::RunId;
 use serde::{Deserialize, Serialize};
@@ -48,26 +47,6 @@ pub enum SweepEnd {
     Success,
     /// Some estates could not be checked.
     Failed,
-}
-
-/// Any input of the `report` function.
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
-#[serde(untagged)]
-pub enum ReportEvent {
-    /// A run's end, or its wait for an approval.
-    Run(ReportInvocation),
-    /// The end of a drift scan.
-    Sweep(SweepInvocation),
-}
-
-/// Any response of the `report` function.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[serde(untagged)]
-pub enum ReportAnswer {
-    /// For a run.
-    Run(Answer),
-    /// For a drift scan.
-    Sweep(SweepAnswer),
 }
 
 /// Summarises a finished drift check. `drifted` has the drifted objects whose details have not

@@ -31,7 +31,7 @@ pub struct UsedPaths {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct PlanUsage {
     pub paths: UsedPaths,
-    /// The paths that functions have read and arguments have named. Earlier releases lack it.
+    /// The paths that functions have read and arguments have named. `None` if not recorded.
     pub read: Option<UsedPaths>,
     /// False if the plan has failed, covers only some resources, or leaves a file for the apply to
     /// find.

@@ -25,7 +25,7 @@ pub struct UnknownOutputs {
 }
 
 impl UpstreamReads {
-    /// Empty if the plan has read no estate, or an earlier release has made it.
+    /// Empty if the plan has read no estate, or has not recorded its reads.
     pub fn from_plan(plan: &SavedPlan) -> UpstreamReads {
         let file = plan.bundle.files.get(BUNDLED_PATH);
         file.and_then(|json| serde_json::from_slice(json).ok()).unwrap_or_default()

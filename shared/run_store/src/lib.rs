@@ -23,7 +23,6 @@ mod origin;
 mod push;
 mod recent;
 mod recent_keys;
-mod released;
 pub mod rendering;
 pub mod standard_artifacts;
 pub mod states;

@@ -42,8 +42,7 @@ impl RunStates {
         self.create_state(origin).await
     }
 
-    /// The trusted record of a run's request. `None` if the run is from a release that stored none,
-    /// or was not started by the API.
+    /// The trusted record of a run's request. `None` if none was stored.
     ///
     /// # Errors
     /// If the store fails, or the origin cannot be read.

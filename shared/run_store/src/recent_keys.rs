@@ -7,8 +7,8 @@ use run_model::kind::RunKind;
 use run_model::run::StoredRun;
 
 /// A run's entry in the index. It is written once, and its key holds all its information. The keys
-/// sort newest first: a rank counts down the seconds of `created`, and then its milliseconds, which
-/// the ranks of release 0.1.4 lack.
+/// sort newest first: a rank counts down the seconds of `created`, and then its milliseconds. A
+/// stored rank may lack the milliseconds.
 ///
 /// Event-triggered drift checks have a separate index, which sorts after the other runs. There can
 /// be so many checks that they would hide the runs that recovery looks for.

@@ -42,7 +42,7 @@ pub struct Rendering {
     pub text: Option<ArtifactReference>,
     /// The plan in structured form, for pages and comments.
     pub part: ArtifactReference,
-    /// How many of the run's stored step outputs (`RunState::notes`) are shown before the plan's
+    /// How many of the run's stored step outputs (`RunProgress::notes`) are shown before the plan's
     /// text.
     pub notes_before: usize,
     /// The authors of the plan, if they matter for its approval.

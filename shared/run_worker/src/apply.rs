@@ -16,7 +16,6 @@ use commands::{Environments, EstateCommands};
 use conclude::conclude;
 use engine_model::applied::Ending;
 use engine_model::environment::identifiers::{PlanId, Principal};
-use engine_model::environment::stop::Deadline;
 use engine_model::verdict::{RejectCode, Verdict};
 use engine_transaction::transaction::{Transaction, TransactionError, is_only_busy};
 use handlers::OperationContext;
@@ -28,13 +27,13 @@ use run_model::deployment::Deployment;
 use run_model::options::Unresolved;
 use run_model::reference::{Answer, Invocation, PlanReference};
 use run_model::run::lifecycle::Event;
-use run_model::runner::{Compute, Runner, StepAnswer, StepName};
+use run_model::runner::{Runner, StepAnswer, StepName};
 use run_model::status::Status;
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
 use run_step::output::StepOutput;
 use run_step::run_settings::Phase;
-use run_step::step::{Step, instant, refuse_stopped, retry_at, step};
+use run_step::step::{Step, instant, refuse_stopped, retry_at};
 use run_store::approval::{self, ApprovalError};
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
@@ -46,23 +45,12 @@ const HANDOVER: Duration = Duration::from_secs(15 * 60);
 
 /// Applies a run's plan, if it was approved or needs no approval.
 ///
+/// A plan that is not expected to fit into an invocation moves to the long runner before anything
+/// is written.
+///
 /// # Errors
 /// On a transient failure. Progress is recorded, so a retry resumes. Other failures are returned as
 /// an [`Answer`].
-pub async fn apply(
-    environment: &FunctionEnvironment,
-    invocation: Invocation,
-    deadline: Deadline,
-) -> Result<Answer, StepError> {
-    let runner = Runner::new(Compute::Lambda, environment.clock.now(), deadline);
-    step(environment, invocation, async |step| work(step, &runner).await).await
-}
-
-/// Like [`apply`], within the time of a runner. A plan that is not expected to fit into an
-/// invocation moves to the long runner before anything is written.
-///
-/// # Errors
-/// As [`apply`].
 pub async fn apply_on(
     environment: &FunctionEnvironment,
     invocation: Invocation,

@@ -54,7 +54,7 @@ pub async fn plan_early_or_finally(
             return Err(OriginError::Mismatch { what: "function" }.into());
         }
         step.origin()?.check_trusted_source()?;
-        make_plan(step, Some(runner)).await
+        make_plan(step, runner).await
     });
     let stored = store_result(environment, &draft, Box::pin(planning).await?).await?;
     // Always report success: the run continues even if its early plan fails.

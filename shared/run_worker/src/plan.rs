@@ -17,7 +17,7 @@ use run_model::runner::{Runner, StepAnswer, StepName};
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
 use run_step::output::StepOutput;
-use run_step::step::{Step, step};
+use run_step::step::Step;
 use std::ops::ControlFlow::{Break, Continue};
 
 const PLANNING_ALONE: &str = "A data source wrote a file outside the checkout while another step \
@@ -26,42 +26,26 @@ const PLANNING_ALONE: &str = "A data source wrote a file outside the checkout wh
 
 /// Plans a run's configuration, and stores the plan.
 ///
-/// # Errors
-/// On a transient failure. Other failures are returned as an [`Answer`].
-pub async fn plan(
-    environment: &FunctionEnvironment,
-    invocation: Invocation,
-) -> Result<Answer, StepError> {
-    step(environment, invocation, async |step| work(step, None).await).await
-}
-
-/// Like [`plan`], within the time of a runner. A plan that does not finish in time moves to the
-/// long runner, and a plan with a change that no runner of the deployment has time for is rejected.
+/// A plan that does not finish in time moves to the long runner, and a plan with a change that no
+/// runner of the deployment has time for is rejected.
 ///
 /// # Errors
-/// As [`plan`].
+/// On a transient failure. Other failures are returned as an [`Answer`].
 pub async fn plan_on(
     environment: &FunctionEnvironment,
     invocation: Invocation,
     runner: &Runner,
 ) -> Result<StepAnswer, StepError> {
     restartable_step(environment, invocation, StepName::Plan, runner, async |step| {
-        work(step, Some(runner)).await
+        step.origin()?.check_trusted_source()?;
+        make_plan(step, runner).await
     })
     .await
 }
 
-async fn work(step: &mut Step<'_>, runner: Option<&Runner>) -> Result<Answer, StepError> {
-    step.origin()?.check_trusted_source()?;
-    make_plan(step, runner).await
-}
-
 /// Plans, for both `plan` and `preview`. Only the final plan of a run in mode `deploy` is signed
 /// and stored.
-pub(crate) async fn make_plan(
-    step: &mut Step<'_>,
-    runner: Option<&Runner>,
-) -> Result<Answer, StepError> {
+pub(crate) async fn make_plan(step: &mut Step<'_>, runner: &Runner) -> Result<Answer, StepError> {
     step.origin()?.check_archive(&step.run)?;
     if step.origin()?.is_undeclared {
         return Box::pin(undeclared::conclude(step)).await;

@@ -10,7 +10,7 @@ use run_step::error::StepError;
 use serde::{Deserialize, Serialize};
 
 const FORMAT: u32 = 1;
-/// Earlier releases refuse this format, instead of applying the plan without its links.
+/// A program that cannot restore links refuses this format, instead of applying without them.
 const FORMAT_WITH_LINKS: u32 = 2;
 
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]

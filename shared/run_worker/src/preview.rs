@@ -51,7 +51,7 @@ pub async fn preview_on(
         if step.origin()?.kind() != RunKind::Preview {
             return Err(OriginError::Mismatch { what: "function" }.into());
         }
-        plan::make_plan(step, Some(runner)).await
+        plan::make_plan(step, runner).await
     })
     .await?;
     store_result(environment, &draft, answer).await

@@ -15,7 +15,7 @@ use views::product::TERRAFORM_VERSION;
 /// How long an apply waits for [`recognize`].
 const RECOGNIZE_WITHIN: Duration = Duration::from_secs(10);
 
-/// Recognizes a state mirror that an earlier version wrote, while it still matches the records.
+/// Recognizes a state mirror whose version is not recorded, while it still matches the records.
 /// Failures are ignored here, because [`keep`] reports them after the apply.
 pub(crate) async fn recognize(
     context: &OperationContext,

@@ -19,26 +19,16 @@ use run_step::environment::provider_cache::ProviderUse;
 use run_step::error::StepError;
 use run_step::output::StepOutput;
 use run_step::run_settings::Phase;
-use run_step::step::{Step, retry_at, step};
+use run_step::step::{Step, retry_at};
 use std::sync::Arc;
 use views::verdicts::PlanVerdicts;
 
 /// Runs every validation stage on a run's plan, without changing anything.
 ///
-/// # Errors
-/// On a transient failure. Other failures are returned as an [`Answer`].
-pub async fn validate(
-    environment: &FunctionEnvironment,
-    invocation: Invocation,
-) -> Result<Answer, StepError> {
-    step(environment, invocation, work).await
-}
-
-/// Like [`validate`], within the time of a runner. A validation that does not finish in time moves
-/// to the long runner.
+/// A validation that does not finish in time moves to the long runner.
 ///
 /// # Errors
-/// As [`validate`].
+/// On a transient failure. Other failures are returned as an [`Answer`].
 pub async fn validate_on(
     environment: &FunctionEnvironment,
     invocation: Invocation,

@@ -60,7 +60,7 @@ pub(crate) async fn restore(
     digest: String,
 ) -> Result<Preparation, StepError> {
     let stored = read(step, &ArtifactReference { key: key(plan_key), digest }).await?;
-    // Plans of earlier releases were stored without a `Preparation`.
+    // A stored plan may have no `Preparation`.
     let (mut preparation, links) = stored
         .get(PREPARATION)
         .map(|file| Preparation::parse(&file.content))

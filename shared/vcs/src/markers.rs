@@ -1,7 +1,8 @@
 //! The first lines by which our comments are recognised.
 //!
-//! A deployment adds its [`Signature`] to each marker. Earlier releases wrote the bare markers, and
-//! search only for those, so they never edit a signed comment.
+//! A deployment adds its [`Signature`] to each marker.
+
+pub mod upgrade;
 
 /// The prefix of all our comments.
 pub(crate) const OURS: &str = "<!-- plumbline ";
@@ -13,11 +14,6 @@ const NAME: &str = "name=";
 pub const PLANS: &str = "<!-- plumbline plans -->";
 /// The first line of the second comment, for the runs after the merge.
 pub const MERGED: &str = "<!-- plumbline merged -->";
-
-/// The prefix of every estate's [`marker`].
-const ANY_ESTATE: &str = "<!-- plumbline estate=";
-/// The most comments about single estates that are read from one pull request.
-const MAX_ESTATES: usize = 200;
 
 /// A comment that starts with a marker.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,7 +31,7 @@ pub struct Signature {
 }
 
 impl Signature {
-    /// `None` for a comment of an earlier release.
+    /// `None` for an unsigned comment.
     pub fn from_comment(comment: &str) -> Option<Signature> {
         let (fields, _) = comment.strip_prefix(OURS)?.split_once(END)?;
         let field = |key: &str| {
@@ -68,12 +64,6 @@ pub fn has_marker(comment: &str, marker: &str) -> bool {
     comment.starts_with(opening(marker))
 }
 
-/// The first line of a comment about one estate, as earlier releases wrote them.
-pub fn marker(estate: &str) -> String {
-    // Two hyphens would end the HTML comment.
-    format!("{ANY_ESTATE}{} -->", estate.replace("--", "- -"))
-}
-
 /// The first line of the reply to a comment.
 pub fn reply_marker(comment: u64) -> String {
     format!("{OURS}reply={comment} -->")
@@ -82,20 +72,4 @@ pub fn reply_marker(comment: u64) -> String {
 /// Whether a comment is one of ours.
 pub(crate) fn is_ours(comment: &str) -> bool {
     comment.starts_with(OURS)
-}
-
-/// The first comment that starts with a marker, or all of them for [`ANY_ESTATE`]. The comment of
-/// all estates takes the place of an estate's own. If a deployment has no comment of all estates
-/// with its [prefix](Signature::prefix), the comments of earlier releases take that one's place.
-pub(crate) fn select<T>(marker: &str, mut comments: Vec<T>, body: fn(&T) -> &str) -> Vec<T> {
-    let is_signed = has_marker(marker, PLANS) && marker != PLANS;
-    if is_signed && !comments.iter().any(|comment| body(comment).starts_with(marker)) {
-        comments.retain(|comment| Signature::from_comment(body(comment)).is_none());
-        return select(ANY_ESTATE, comments, body);
-    }
-    let is_replaced = marker.starts_with(ANY_ESTATE)
-        && comments.iter().any(|comment| has_marker(body(comment), PLANS));
-    let marker = if is_replaced { opening(PLANS) } else { marker };
-    let most = if marker == ANY_ESTATE { MAX_ESTATES } else { 1 };
-    comments.into_iter().filter(|comment| body(comment).starts_with(marker)).take(most).collect()
 }

@@ -52,11 +52,7 @@ pub trait Repository: Send + Sync {
     ///
     /// # Errors
     /// If a request fails.
-    async fn additions(&self, base: &str, head: &str) -> Result<Additions, HostError> {
-        let comparison = self.compare(base, head).await?;
-        let commits = (comparison == Comparison::Contained).then(Vec::new);
-        Ok(Additions { comparison, commits, contains_base: false })
-    }
+    async fn additions(&self, base: &str, head: &str) -> Result<Additions, HostError>;
 
     /// A page of a commit's history, newest first and counted from 1. Empty if there is none.
     async fn history(&self, _sha: &str, _page: usize) -> Result<Vec<HistoryCommit>, HostError> {
@@ -64,17 +60,13 @@ pub trait Repository: Send + Sync {
     }
 
     /// A regular file of a commit. `None` if only the archive can show what is at the path.
-    async fn file(&self, _sha: &str, _path: &str, _limit: u64) -> Result<Option<Bytes>, HostError> {
-        Ok(None)
-    }
+    async fn file(&self, sha: &str, path: &str, limit: u64) -> Result<Option<Bytes>, HostError>;
 
     /// The message and the author of a commit.
     ///
     /// # Errors
     /// If the request fails.
-    async fn describe(&self, _sha: &str) -> Result<Description, HostError> {
-        Ok(Description::default())
-    }
+    async fn describe(&self, sha: &str) -> Result<Description, HostError>;
 
     /// The latest commit and the target of a pull request. `None` if it comes from a fork, or the
     /// repository has no pull requests.
@@ -99,19 +91,13 @@ pub trait Repository: Send + Sync {
     ///
     /// # Errors
     /// If the request fails, or the tree is too large to list.
-    async fn tree(&self, _sha: &str) -> Result<Option<Vec<TreeEntry>>, HostError> {
-        Ok(None)
-    }
+    async fn tree(&self, sha: &str) -> Result<Option<Vec<TreeEntry>>, HostError>;
 
     /// The content of an entry of [`Repository::tree`].
     ///
     /// # Errors
     /// If the request fails, or the content exceeds `limit` bytes.
-    async fn blob(&self, id: &str, _limit: u64) -> Result<Bytes, HostError> {
-        let host = "the repository".to_owned();
-        let problem = format!("has no blob {id}");
-        Err(HostError { host, problem, kind: HostErrorKind::Absent })
-    }
+    async fn blob(&self, id: &str, limit: u64) -> Result<Bytes, HostError>;
 }
 
 /// The present state of a pull request whose commits took push access to create.

@@ -243,8 +243,8 @@ impl Steps {
         request: Request,
     ) -> Result<Response, StepError> {
         let waiting = match &request {
-            Request::Report(report) if report.invocation.outcome == Outcome::Waiting => {
-                Some(report.invocation.run.clone())
+            Request::Report(report) if report.outcome == Outcome::Waiting => {
+                Some(report.run.clone())
             }
             _ => None,
         };

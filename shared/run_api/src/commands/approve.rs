@@ -134,7 +134,7 @@ impl Api<'_> {
         Ok((ApiResponse::json(200, &body), reply))
     }
 
-    /// The plans that the comments present. If an earlier release has written one, this waits for
+    /// The plans that the comments present. If a comment has no signature, this waits for
     /// `report`, which holds the repository's token, to check that it is still this deployment's.
     async fn verified_plans(
         &self,

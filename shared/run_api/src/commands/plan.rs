@@ -77,7 +77,7 @@ impl Api<'_> {
         estates: &BTreeSet<EstateReference>,
     ) -> Result<Option<Commit>, ApiError> {
         let mut known_commit = self.states.pull_request(repository, *pull_request).await?;
-        // Earlier releases kept no such record, but gave every estate of the branch a run.
+        // Without such a record, the runs of the branch's estates show the commit.
         for estate in estates.iter().take(MAX_UNCOMPARED_RUNS) {
             if known_commit.is_none() {
                 known_commit =

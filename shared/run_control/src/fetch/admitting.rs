@@ -102,7 +102,7 @@ async fn decide(
     step.settings(&deployment)?;
     let examiner = Examiner { states, repository, branch };
     let estate = follower(&deployment, &run.estate);
-    // `api` has done this, unless an earlier release has started the run.
+    // `api` normally records the delivery. Repeating that changes nothing.
     if let (RunKind::Push, Author::Login(pusher)) = (run.kind(), run.request.author.clone()) {
         let before = run.previous_commit().map(str::to_owned);
         let authors = run.request.authors.clone();

@@ -55,8 +55,7 @@ impl<'a> History<'a> {
                 .unwrap_or_default()
                 .into())
         };
-        // Add a suffix to the cache name, because earlier releases cached a different format (a
-        // list of files) under the plain repository name.
+        // The suffix names the format of the cached entry, and must change with it.
         let name = format!("{} range", self.commit.repository);
         let encoded = if base == head {
             compare.await

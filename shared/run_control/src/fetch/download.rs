@@ -35,7 +35,7 @@ pub(super) async fn commit_files(
     sha: &str,
 ) -> Result<(BundleFiles, Links), StepError> {
     let download = Box::pin(complete_archive(step, repository, name, sha));
-    // Earlier releases cache other formats under other names.
+    // The suffix names the format of the cached entry, and must change with it.
     let cached =
         cache::get_or_download(step, &format!("{name} checkout with links"), &[sha], download)
             .await?;

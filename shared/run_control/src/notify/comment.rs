@@ -2,7 +2,7 @@
 
 use super::Report;
 use run_model::counts::ChangeCounts;
-use vcs::markers::marker;
+use vcs::markers::upgrade::estate_marker;
 use views::comment::CommentOptions;
 use views::run_report::{Counts, RunReport};
 
@@ -33,7 +33,7 @@ pub(super) fn subject(report: &Report, caution: Option<&str>) -> String {
 /// so that the comment can be found and updated. [`Outbox`](super::Outbox) writes one comment for
 /// all estates instead.
 pub fn comment(report: &Report) -> String {
-    let marker = marker(&report.estate);
+    let marker = estate_marker(&report.estate);
     let mode = report.mode.to_string();
     let commit = report.commit.as_ref().map(|commit| shortened(&commit.sha, 12));
     let options = CommentOptions {

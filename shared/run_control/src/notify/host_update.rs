@@ -1,29 +1,16 @@
-//! The commit status and the pull request comment for a run's report, and the requests that write
-//! them.
+//! The commit status for a run's report, and the pull request that its commit belongs to.
 
 use super::Report;
-use super::comment::{comment, status_line};
+use super::comment::status_line;
 use run_model::codes::UNTOUCHED;
 use run_model::deployment::Deployment;
 use run_model::host_error::{HostError, HostErrorKind};
 use run_model::reference::{EstateReference, Mode};
 use run_model::run::Run;
 use run_model::source::{Commit, RunSource};
-use run_model::status::Status;
 use serde::{Deserialize, Serialize};
 use vcs::host::RepositoryHost;
-use vcs::markers::marker;
 use vcs::repository::CommitState;
-
-/// The commit status and the pull request comment to send to the git host for one report of a run.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct HostUpdate {
-    pub(super) commit: Commit,
-    pub(super) status: StatusUpdate,
-    /// `None` if the run belongs to no pull request, or is reported in the comment that all estates
-    /// share.
-    pub(super) comment: Option<CommentUpdate>,
-}
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct StatusUpdate {
@@ -31,20 +18,6 @@ pub(super) struct StatusUpdate {
     pub(super) state: CommitState,
     pub(super) description: String,
     pub(super) link: Option<String>,
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct CommentUpdate {
-    pub(super) estate: String,
-    /// The first line, which identifies the comment.
-    pub(super) marker: String,
-    text: String,
-    /// Whether to write the comment only if it already exists. This is set if the commit does not
-    /// affect the estate: that needs no new comment, but a comment with an earlier commit's plan
-    /// must be replaced.
-    only_replaces: bool,
-    /// The digest of the plan that the comment shows, if that plan waits for approval.
-    pub(super) waiting_plan: Option<String>,
 }
 
 /// Which of an estate's commit statuses a run writes. Requested plans and runs with options have
@@ -78,24 +51,6 @@ fn is_untouched(report: &Report) -> bool {
 fn is_bare_plan(report: &Report) -> bool {
     report.mode == Mode::Plan
         && report.commit.as_ref().is_some_and(|commit| commit.pull_request.is_none())
-}
-
-impl HostUpdate {
-    /// Builds the commit status and the single-estate pull request comment for a report. `None` if
-    /// the run has no commit, or is for a push that did not affect the estate.
-    pub(super) fn from_report(report: &Report, kind: StatusKind) -> Option<HostUpdate> {
-        let commit = report.commit.clone()?;
-        let status = StatusUpdate::from_report(report, kind)?;
-        let waits = report.status == Status::WaitingForApproval;
-        let comment = (!is_bare_plan(report)).then(|| CommentUpdate {
-            estate: report.estate.clone(),
-            marker: marker(&report.estate),
-            text: comment(report),
-            only_replaces: is_untouched(report),
-            waiting_plan: if waits { report.plan_digest.clone() } else { None },
-        });
-        Some(HostUpdate { commit, status, comment })
-    }
 }
 
 /// The number of the pull request to comment on. For a merged commit, this is the pull request that
@@ -167,20 +122,5 @@ impl StatusUpdate {
     ) -> Result<(), HostError> {
         let StatusUpdate { context, state, description, link } = self;
         host.set_status(commit, context, *state, description, link.as_deref()).await
-    }
-}
-
-impl CommentUpdate {
-    /// Creates or updates the pull request comment. It searches for an existing one first, so that
-    /// a retry after a lost response does not post a duplicate.
-    pub(super) async fn write(
-        &self,
-        host: &dyn RepositoryHost,
-        pull_request: u64,
-    ) -> Result<(), HostError> {
-        match host.find_comment(pull_request, &self.marker).await? {
-            None if self.only_replaces => Ok(()),
-            existing => host.put_comment(pull_request, existing, &self.text).await,
-        }
     }
 }

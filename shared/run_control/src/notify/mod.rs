@@ -12,7 +12,6 @@ mod notifier;
 mod outbox;
 mod promise;
 mod recipients;
-mod released;
 pub(crate) mod review_rules;
 mod section;
 mod shared_comment;
@@ -24,15 +23,16 @@ mod webhook;
 pub use annotations::hold_of_plan;
 pub use comment::{comment, status_line};
 pub use details::{APPROVE, run_report};
-pub use notifier::{HostNotifier, Notifier, NotifyError};
+pub use notifier::{Notifier, NotifyError};
 pub use outbox::expecting::expect_estates;
 pub(crate) use outbox::expecting::{pass_unaffected, record_expected};
-pub use outbox::presented::{PresentedPlan, Visibility, presented_plans};
+pub use outbox::presented::presented_plans;
+pub use outbox::presented_plan::{PresentedPlan, Visibility};
 pub(crate) use outbox::pull_request::PullRequest;
 pub use outbox::{
     Delivery, DeliveryInvocation, Outbox, OutboxResponse, store_adoption, store_reply,
 };
-pub use recipients::{can_write, listeners, recipients};
+pub use recipients::{can_write, listeners};
 pub use sns::Topic;
 pub use sweep_report::{EstateLook, SweepReport};
 pub use webhook::SignedWebhook;

@@ -1,8 +1,7 @@
 //! Finds the recipients of a run's report in the deployment's settings.
 
-use super::host_update::StatusKind;
 use super::listener::Listener;
-use super::notifier::{HostNotifier, Notifier, NotifyError};
+use super::notifier::{Notifier, NotifyError};
 use aws_config::SdkConfig;
 use providers::https::Https;
 use run_model::codes::{NOT_ENABLED, UNTOUCHED};
@@ -12,30 +11,6 @@ use run_model::run::Run;
 use run_model::source::Commit;
 use std::sync::Arc;
 use vcs::host::RepositoryHosts;
-
-/// All recipients of a run's report, with an error for each that cannot be reached. Returns no
-/// recipients for a drift check, because a drift scan sends one report for all its checks.
-pub async fn recipients(
-    hosts: &RepositoryHosts,
-    https: Arc<dyn Https>,
-    sdk: &SdkConfig,
-    state: &Run,
-) -> Vec<Result<Box<dyn Notifier>, NotifyError>> {
-    let mut recipients: Vec<Result<Box<dyn Notifier>, NotifyError>> = Vec::new();
-    // Do not notify the git host of a run with plan options, such as a destroy. A `HostNotifier`
-    // cannot see the options, so it would overwrite the estate's main commit status, which belongs
-    // to the run that applies the commit.
-    if StatusKind::for_run(state) != StatusKind::Operation
-        && let Some(Commit { repository, .. }) = reported_commit(hosts, state)
-    {
-        recipients.push(match hosts.for_repository(repository).await {
-            Ok(host) => Ok(Box::new(HostNotifier(host))),
-            Err(error) => Err(NotifyError { to: repository.clone(), problem: error.to_string() }),
-        });
-    }
-    recipients.extend(listeners_of_run(hosts, https, sdk, state).await);
-    recipients
-}
 
 /// The commit on which the run's status should be posted. `None` if the run has no commit, is about
 /// drift, or its repository has no credentials.

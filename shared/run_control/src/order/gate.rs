@@ -125,7 +125,7 @@ impl Coordinator<'_> {
         if matches!(judgement.verdict, Verdict::Admit) && goes_last(run) {
             judgement.verdict = Box::pin(self.judge_downstream(run, graph)).await?;
         }
-        // Earlier releases waited for more runs, and an upgrade must start no apply.
+        // A run from a converted ledger keeps its wait, because an upgrade must start no apply.
         if matches!(judgement.verdict, Verdict::Admit)
             && own.open_run(&run.id).is_some_and(|open| open.is_converted)
             && let Some(awaited) = &run.progress.waiting_for

@@ -62,8 +62,7 @@ pub struct RunsRequest {
     pub repetition: usize,
 }
 
-/// The work that a webhook leaves to an execution. Earlier releases stored the first kind without
-/// a tag.
+/// The work that a webhook leaves to an execution. Its stored form has no tag.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
 enum DeferredRequest {

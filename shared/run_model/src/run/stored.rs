@@ -45,7 +45,7 @@ impl StoredRun {
         }
     }
 
-    /// Takes the request from the run's origin. A run of a release that stored none keeps its copy.
+    /// Takes the request from the run's origin. A run without one keeps its copy.
     pub fn verify(self, origin: Option<Origin>) -> Run {
         Run {
             id: self.id,
@@ -99,7 +99,6 @@ impl From<RunState> for StoredRun {
             hold: [HoldReason::Unconfirmed].into_iter().collect(),
             preview_basis: order.preview_basis,
             title: order.title,
-            stopped_by: state.stopped_by,
             promotion: order.promotion,
             ..Origin::from_new_run(&new, state.requested)
         };
@@ -181,7 +180,6 @@ impl<R: AnyRequest> From<&Run<R>> for RunState {
             record_changes,
             has_changes: progress.has_changes,
             cancelled_by: run.cancelled_by.clone(),
-            stopped_by: request.stopped_by,
             superseded_by: run.superseded_by.clone(),
             task_token: progress.task_token,
             notes: progress.notes,

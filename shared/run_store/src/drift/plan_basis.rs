@@ -107,7 +107,7 @@ impl RunStates {
     }
 
     /// The instances that a run's plan reads and writes. `None` if the run has no signed plan, or
-    /// if an earlier version rendered it.
+    /// if its rendering has not recorded them.
     pub async fn plan_basis(
         &self,
         estate: &EstateReference,

@@ -22,7 +22,7 @@ const RECENT_CHECKS: usize = 32;
 pub struct Check {
     /// When it planned, in seconds since the epoch.
     pub at: i64,
-    /// When the check began to read remote objects. `None` for checks made by earlier versions.
+    /// When the check began to read remote objects. `None` if that was not recorded.
     pub began: Option<i64>,
     pub findings: Vec<Finding>,
     /// The addresses that the check has covered. `None` for all.

@@ -127,7 +127,7 @@ table! {
         fn recent_event_check(estate: &Estate, rank: &dyn Display, run: &RunId) -> Key = "{estate}/recent/events/{rank}-{run}";
     }
     "runs/*/paths" read [fetch] {
-        /// Earlier releases wrote this key, which cannot be listed for all estates at once.
+        /// Only the upgrade of a ledger reads this key.
         fn legacy_used_paths(estate: &Estate) -> Key = "{estate}/paths";
     }
     "runs/~origins/*" read [fetch preview plan validate apply] write [api fetch report] {
@@ -176,7 +176,7 @@ table! {
     }
     "runs/~ledger/branches/*" read [fetch] write [api fetch report] {
         fn branch_log(id: &str) -> Key = "~ledger/branches/logs/{id}.json";
-        /// Only earlier releases wrote this key and the next.
+        /// Only the upgrade of a branch's log reads this key and the next.
         fn branch_progress(id: &str) -> Key = "~ledger/branches/{id}.json";
         fn compared_estates(id: &str) -> Key = "~ledger/branches/estates/{id}.json";
         /// The pushes to a pull request's branch.
@@ -199,8 +199,8 @@ table! {
         fn waiting_runs(upstream: &RunId) -> String = "~order/waiting/{upstream}/";
         fn waiting_run(upstream: &RunId, run: &RunId) -> Key = "~order/waiting/{upstream}/{run}.json";
     }
-    // Earlier releases recorded here that an estate was destroyed, and `fetch` may be the first to
-    // upgrade its ledger.
+    // The upgrade of a ledger reads here whether the estate was destroyed, and `fetch` may be the
+    // first to upgrade it.
     "runs/~order/estates/*" read [fetch] {
         fn estate_order(estate: &Estate) -> Key = "~order/estates/{estate}.json";
     }

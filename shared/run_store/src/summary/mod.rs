@@ -57,7 +57,6 @@ const OVERDUE: i64 = 60 * 60;
 pub struct RunSummary {
     pub run: RunId,
     pub mode: Mode,
-    /// Earlier releases stored none.
     #[serde(default)]
     headline: Option<Headline>,
     #[serde(default)]

@@ -32,7 +32,7 @@ impl RunStates {
         Ok(stored::read(self.store(), &keys::estate_of_run(run)?).await?.0)
     }
 
-    /// Searches estates for a run that the index lacks, such as one of an earlier release.
+    /// Searches estates for a run that the index lacks.
     pub async fn search_for_run(
         &self,
         run: &RunId,

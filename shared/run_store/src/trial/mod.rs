@@ -59,8 +59,8 @@ pub async fn put_probe(
     artifacts.put(&probe_key(run, probe.place)?, content.into(), PutMode::Overwrite).await
 }
 
-/// Reads the results of a trial step's checks. `None` if the step has stored none that this release
-/// can decode.
+/// Reads the results of a trial step's checks. `None` if the step has stored none that can be
+/// decoded.
 pub async fn probe(
     artifacts: &dyn ArtifactStore,
     run: &RunId,

@@ -35,7 +35,7 @@ pub(super) async fn conclude(
     purpose: Purpose,
     prepared: &Prepared,
     Planned { saved, mut diagnostics, mut verdicts }: Planned,
-    runner: Option<&Runner>,
+    runner: &Runner,
 ) -> Result<Answer, StepError> {
     let is_read_only = prepared.checkout.settings.estate.read_only;
     let guard_warning = guard_changes::warning(&saved.plan, &prepared.source.configuration);
@@ -94,7 +94,7 @@ pub(super) async fn conclude(
         let (check_verdicts, checked) = Box::pin(checked).await?;
         verdicts.extend(check_verdicts);
         output = checked;
-        if !is_read_only && let Some(runner) = runner {
+        if !is_read_only {
             let durations = deployment.durations(&step.run.estate.0);
             let time = runner.longest_invocation();
             let calls =

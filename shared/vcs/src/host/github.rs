@@ -1,8 +1,8 @@
 //! The GitHub client.
 
 use super::api::{Api, Credential, Dialect, Paging};
-use super::reviews::merge::{Discussion, Merge, producer_of};
-use super::reviews::{MergedPullRequest, github};
+use super::reviews::github;
+use super::reviews::merge::{Discussion, Merge};
 use super::{RepositoryHost, github_compare, github_tree, pull_request_head, test_merge};
 use crate::commits::{CommitMessage, Description, HistoryCommit};
 use crate::markers::MarkedComment;
@@ -233,14 +233,6 @@ impl RepositoryHost for GitHub {
             request.merged_at.is_some() && request.base.branch == commit.branch
         };
         Ok(pull_requests.iter().find(merged).map(|request| request.number))
-    }
-
-    async fn merged_pull_request(
-        &self,
-        commit: &Commit,
-        marker: &str,
-    ) -> Result<Option<MergedPullRequest>, HostError> {
-        producer_of(self, commit, marker).await
     }
 
     async fn merge(&self, number: u64) -> Result<Merge, HostError> {

@@ -3,8 +3,8 @@
 use super::access::{self, AccessGap};
 use super::api::{Api, Credential, Dialect, MAX_RESPONSE_BYTES, Paging};
 use super::gitlab_status::Status;
-use super::reviews::merge::{Discussion, Merge, producer_of};
-use super::reviews::{MergedPullRequest, gitlab};
+use super::reviews::gitlab;
+use super::reviews::merge::{Discussion, Merge};
 use super::{RepositoryHost, pull_request_head, test_merge};
 use crate::commits::{CommitMessage, Description, HistoryCommit};
 use crate::markers::MarkedComment;
@@ -230,14 +230,6 @@ impl RepositoryHost for GitLab {
             request.state == "merged" && request.target_branch == commit.branch
         };
         Ok(merge_requests.iter().find(merged).map(|request| request.iid))
-    }
-
-    async fn merged_pull_request(
-        &self,
-        commit: &Commit,
-        marker: &str,
-    ) -> Result<Option<MergedPullRequest>, HostError> {
-        producer_of(self, commit, marker).await
     }
 
     async fn merge(&self, number: u64) -> Result<Merge, HostError> {

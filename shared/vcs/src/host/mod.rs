@@ -34,9 +34,8 @@ use github_app::App;
 use project_settings::secrets::Secrets;
 use providers::https::Https;
 use run_model::deployment::{Deployment, HostKind, RepositoryTable};
-use run_model::host_error::{HostError, HostErrorKind, RepositoryError};
+use run_model::host_error::{HostError, RepositoryError};
 use run_model::source::Commit;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Seconds that a step waits for a rate limit or an outage to end before it fails.
@@ -64,36 +63,11 @@ pub trait RepositoryHost: Repository {
     /// If the request fails.
     async fn pull_request_of(&self, commit: &Commit) -> Result<Option<u64>, HostError>;
 
-    /// The pull request whose merge produced a commit, with its reviews and its comment that starts
-    /// with a marker.
-    ///
-    /// # Errors
-    /// If the host refuses, or cannot list everything.
-    async fn merged_pull_request(
-        &self,
-        _commit: &Commit,
-        _marker: &str,
-    ) -> Result<Option<MergedPullRequest>, HostError> {
-        Ok(None)
-    }
-
-    /// The authors of a merged pull request, as in [`MergedPullRequest::authors`].
-    ///
-    /// # Errors
-    /// If the host refuses, or cannot list everything.
-    async fn pull_request_authors(&self, number: u64) -> Result<BTreeSet<String>, HostError> {
-        Ok(self.merge(number).await?.authors)
-    }
-
     /// A merged pull request without its reviews and comments.
-    async fn merge(&self, _number: u64) -> Result<Merge, HostError> {
-        Ok(Merge::default())
-    }
+    async fn merge(&self, number: u64) -> Result<Merge, HostError>;
 
     /// The reviews of a merged pull request, and its comments that start with a marker.
-    async fn discussion(&self, _merge: &Merge, _marker: &str) -> Result<Discussion, HostError> {
-        Ok(Discussion::default())
-    }
+    async fn discussion(&self, merge: &Merge, marker: &str) -> Result<Discussion, HostError>;
 
     /// The permissions that the token lacks on a branch, as far as the host reports them.
     ///
@@ -111,10 +85,7 @@ pub trait RepositoryHost: Repository {
     -> Result<Option<u64>, HostError>;
 
     /// The comments that any deployment has written on a pull request.
-    async fn marked_comments(&self, pull_request: u64) -> Result<Vec<MarkedComment>, HostError> {
-        let problem = format!("cannot list the comments of pull request {pull_request}");
-        Err(HostError { host: "the host".to_owned(), problem, kind: HostErrorKind::Permanent })
-    }
+    async fn marked_comments(&self, pull_request: u64) -> Result<Vec<MarkedComment>, HostError>;
 
     /// Edits the comment `existing`, or posts a new one.
     ///

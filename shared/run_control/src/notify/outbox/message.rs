@@ -2,10 +2,12 @@
 
 use super::carried::Carried;
 use super::progress::{EstateUpdate, Progress};
-use super::pull_request::{PullRequest, adoption};
+use super::pull_request::PullRequest;
+use super::pull_request::upgrade::adopt;
 use super::slot::{self, Position};
+use super::upgrade::EstateComment;
 use super::{DeliveryError, Sender, announcement, chat_webhook};
-use crate::notify::host_update::{CommentUpdate, HostUpdate, StatusUpdate, pull_request};
+use crate::notify::host_update::StatusUpdate;
 use crate::notify::recipients::can_write;
 use engine_model::environment::identifiers::RunId;
 use records::StoreError;
@@ -18,7 +20,6 @@ use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use run_store::tally::TallyId;
 use serde::{Deserialize, Serialize};
-use vcs::host::RepositoryHost;
 use vcs::markers::reply_marker;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -35,13 +36,12 @@ pub(super) struct Message {
 #[serde(rename_all = "snake_case")]
 pub(super) enum Body {
     /// The commit status of a standalone run, such as a plan that a person submitted or a destroy.
-    /// A message that an earlier release stored may also include a pull request comment.
     Run { position: Position, update: Box<HostUpdate> },
     /// The passing statuses of the estates that a pull request's commit does not affect.
     Unaffected { position: Position, commit: Commit, estates: Vec<EstateReference> },
     /// A reply to a pull request comment that contained a command, such as `plumb approve`.
     Reply { pull_request: u64, comment: u64, text: String },
-    /// A request to sign the comments of an earlier release, for the `plumb approve` in `comment`.
+    /// A request to sign a pull request's unsigned comments, for the `plumb approve` in `comment`.
     Adoption { pull_request: u64, comment: u64 },
     /// The body of a request to a chat webhook.
     Chat { run: RunId, payload: String },
@@ -57,6 +57,13 @@ pub(super) enum Body {
     Timer { tally: TallyId, number: usize, repository: Option<String> },
     /// One update for the recent events of a large tally. It is sent at the `created` time.
     Refresh { tally: TallyId, repository: Option<String> },
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct HostUpdate {
+    pub(super) commit: Commit,
+    pub(super) status: StatusUpdate,
+    pub(super) comment: Option<EstateComment>,
 }
 
 impl Message {
@@ -93,13 +100,14 @@ impl Message {
                 let status =
                     slot::publish_status(sender, host, position, &update.commit, &update.status)
                         .await;
+                let Some(comment) = &update.comment else { return status };
                 // After a transient failure such as a rate limit, stop here, because the comment
                 // would fail too. After a permanent failure, still try the comment: a token that
                 // may not set statuses may be allowed to comment.
                 if status.as_ref().is_err_and(DeliveryError::is_transient) {
                     return status;
                 }
-                send_comment(states, host, position, update).await.and(status)
+                comment.send(states, host, position, &update.commit).await.and(status)
             }
             Body::Unaffected { position, commit, estates } => {
                 let host = &*sender.host(&self.destination).await?;
@@ -125,7 +133,7 @@ impl Message {
                 let repository = &*self.destination;
                 let number = *pull_request;
                 let holder = derived_id(&[repository, &comment.to_string()]);
-                adoption::adopt(sender, PullRequest { states, repository, number }, &holder).await
+                adopt(sender, PullRequest { states, repository, number }, &holder).await
             }
         }
     }
@@ -166,19 +174,4 @@ impl Message {
         let record = record.ok_or_else(|| unreadable("the object does not exist".to_owned()))?;
         serde_json::from_slice(&record.body).map_err(|error| unreadable(error.to_string()))
     }
-}
-
-async fn send_comment(
-    states: &RunStates,
-    host: &dyn RepositoryHost,
-    position: &Position,
-    update: &HostUpdate,
-) -> Result<(), DeliveryError> {
-    let Some(comment) = &update.comment else { return Ok(()) };
-    let commit = states.last_edit(&comment.estate, &update.commit).await?;
-    let Some(number) = pull_request(host, &commit).await? else { return Ok(()) };
-    let slot_name =
-        (slot::comments_subject(&update.commit.repository, number), comment.marker.as_str());
-    let write = |comment: CommentUpdate| async move { comment.write(host, number).await };
-    slot::publish(states, slot_name, position, comment, write).await
 }

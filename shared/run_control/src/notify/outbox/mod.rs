@@ -24,14 +24,16 @@ mod message;
 mod pacing;
 mod pending;
 pub(super) mod presented;
+pub(super) mod presented_plan;
 mod progress;
 pub(super) mod pull_request;
 mod slot;
 mod tally_notifier;
 mod timers;
+mod upgrade;
 
 use super::Report;
-use super::host_update::{HostUpdate, StatusKind, StatusUpdate};
+use super::host_update::{StatusKind, StatusUpdate};
 use super::notifier::{Notifier, NotifyError};
 use super::recipients::{listeners, listeners_of_run, reported_commit};
 use super::single_check::SingleCheckNotifier;
@@ -43,11 +45,10 @@ use carried_notifier::CarriedNotifier;
 use chat::ChatNotifier;
 use engine_model::environment::clock::moment;
 use futures::future::try_join_all;
-use message::{Body, Message};
+use message::{Body, HostUpdate, Message};
 use pacing::Pace;
 use providers::https::Https;
 use records::StoreError;
-
 use run_model::host_error::{HostError, HostErrorKind, RepositoryError};
 use run_model::kind::RunKind;
 use run_model::reference::{Answer, Mode, RunReference};
@@ -138,11 +139,15 @@ pub struct Delivery {
 pub struct DeliveryInvocation {
     /// The message.
     pub delivery: Delivery,
+    /// The ARN of the state machine. Without it, the request cannot start or wake executions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub machine: Option<String>,
 }
 
 impl DeliveryInvocation {
     fn new(id: String, at: i64) -> DeliveryInvocation {
-        DeliveryInvocation { delivery: Delivery { id, at: moment(at), others: Vec::new() } }
+        let delivery = Delivery { id, at: moment(at), others: Vec::new() };
+        DeliveryInvocation { delivery, machine: None }
     }
 
     /// Starts the execution that sends the message. Repeating this starts nothing.
@@ -545,7 +550,7 @@ pub async fn store_reply(
     Ok(DeliveryInvocation::new(id, created))
 }
 
-/// Like [`store_reply`], for the request to sign the comments of an earlier release.
+/// Like [`store_reply`], for the request to sign the unsigned comments of a command's pull request.
 pub async fn store_adoption(
     states: &RunStates,
     command: &CommandComment,

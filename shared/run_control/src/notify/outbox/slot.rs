@@ -39,8 +39,7 @@ pub(super) struct Position {
     /// even within one second.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     follows_preview: bool,
-    /// Whether the run only plans, as for a pull request. `None` in a record that an earlier
-    /// release has written.
+    /// Whether the run only plans, as for a pull request. `None` if that was not recorded.
     is_preview: Option<bool>,
 }
 

@@ -4,12 +4,12 @@ mod commits;
 mod pull_requests;
 mod trees;
 
+use super::RepositoryHost;
 use super::access::{self, AccessGap};
 use super::api::{Api, Dialect, Paging};
 use super::github::{self, GitHub};
 use super::reviews::github::discussion;
-use super::reviews::merge::{Discussion, Merge, producer_of};
-use super::{MergedPullRequest, RepositoryHost};
+use super::reviews::merge::{Discussion, Merge};
 use crate::commits::{Description, HistoryCommit};
 use crate::markers::MarkedComment;
 use crate::repository::{Additions, CommitState, Comparison, PullRequestHead, RefKind, Repository};
@@ -153,14 +153,6 @@ impl RepositoryHost for Gitea {
 
     async fn pull_request_of(&self, commit: &Commit) -> Result<Option<u64>, HostError> {
         self.find_pull_request(commit).await
-    }
-
-    async fn merged_pull_request(
-        &self,
-        commit: &Commit,
-        marker: &str,
-    ) -> Result<Option<MergedPullRequest>, HostError> {
-        producer_of(self, commit, marker).await
     }
 
     async fn merge(&self, number: u64) -> Result<Merge, HostError> {

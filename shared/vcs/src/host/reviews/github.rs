@@ -54,7 +54,7 @@ pub(crate) async fn discussion(
         list_all(api, &format!("{repository}/issues/{number}/comments")).await?;
     let reviews = list_all(api, &format!("{repository}/pulls/{number}/reviews")).await?;
     Ok(Discussion {
-        comments: markers::select(marker, comments, |comment| &comment.body),
+        comments: markers::upgrade::select(marker, comments, |comment| &comment.body),
         reviews: latest_verdicts(api, reviews, submitted)?,
     })
 }

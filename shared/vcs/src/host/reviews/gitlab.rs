@@ -96,7 +96,7 @@ pub(crate) async fn discussion(
     let approvals: Approvals = api.get(&format!("{path}/approvals")).await?;
     let reviews = latest_verdicts(&notes, &approvals, &merge.url);
     let mut comments = Vec::new();
-    for note in markers::select(marker, notes, |note| &note.comment.body) {
+    for note in markers::upgrade::select(marker, notes, |note| &note.comment.body) {
         comments.push(without_reactions(api, note, &reviews).await?);
     }
     Ok(Discussion { comments, reviews })

@@ -50,7 +50,8 @@ impl Merge {
             kind: HostErrorKind::Permanent,
         })?;
         let Discussion { comments, reviews } = discussion;
-        let comment = markers::select(marker, comments, |comment| &comment.body).into_iter().next();
+        let comment =
+            markers::upgrade::select(marker, comments, |comment| &comment.body).into_iter().next();
         Ok(MergedPullRequest { number, head, merged, authors, commits, comment, reviews })
     }
 
@@ -63,41 +64,12 @@ impl Merge {
     ) -> Result<bool, HostError> {
         Ok(match &self.result {
             Some(result) => host.compare(&commit.sha, result).await? == Comparison::Contained,
-            None => {
-                host.pull_request_of(commit).await? != Some(self.number)
-                    || self.has_produced(commit, host).await?
-            }
-        })
-    }
-
-    /// Whether the merge has moved the branch to `commit`. The host must have linked the two.
-    async fn has_produced(
-        &self,
-        commit: &Commit,
-        host: &dyn RepositoryHost,
-    ) -> Result<bool, HostError> {
-        Ok(match &self.result {
-            Some(result) => *result == commit.sha,
+            None if host.pull_request_of(commit).await? != Some(self.number) => true,
             None if self.head == commit.sha => true,
             None if self.commits.contains(&commit.sha) => false,
             None => is_last_of(self.number, commit, host).await?,
         })
     }
-}
-
-/// See [`RepositoryHost::merged_pull_request`].
-pub(crate) async fn producer_of(
-    host: &dyn RepositoryHost,
-    commit: &Commit,
-    marker: &str,
-) -> Result<Option<MergedPullRequest>, HostError> {
-    let Some(number) = host.pull_request_of(commit).await? else { return Ok(None) };
-    let merge = host.merge(number).await?;
-    if !merge.has_produced(commit, host).await? {
-        return Ok(None);
-    }
-    let discussion = host.discussion(&merge, marker).await?;
-    merge.with(discussion, marker).map(Some)
 }
 
 /// Whether `commit` is the last one of this pull request on the branch: the next commit, if there

@@ -35,10 +35,9 @@ mod workload;
 
 use async_trait::async_trait;
 use engine_model::environment::identifiers::{Principal, RunId};
-use engine_model::environment::stop::Deadline;
 use engine_model::record_format::key::EstateName;
 use hosted::Hosted;
-use jiff::{SignedDuration, Timestamp};
+use long_runner::{invocation, lambda, stays, unhurried};
 use modules::Reach;
 use providers::SchemaCache;
 use providers::https::HttpsClient;
@@ -51,14 +50,18 @@ use run_model::reference::{
     Answer, EstateReference, Invocation, Mode, Outcome, ReportInvocation, RunReference,
 };
 use run_model::run::Run;
+use run_model::run::StoredRun;
 use run_model::source::{Commit, RunSource};
-use run_model::state::{NewRun, RunState};
+use run_model::state::NewRun;
 use run_step::environment::function::FunctionEnvironment;
 use run_step::environment::local::Handover;
 use run_step::environment::provider_mirror::UnpackedChecksums;
 use run_step::error::StepError;
 use run_store::approval;
 use run_store::approval::Decision;
+use run_worker::apply::apply_on;
+use run_worker::plan::plan_on;
+use run_worker::validate::validate_on;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
@@ -173,7 +176,7 @@ impl Scene {
             plan: None,
         };
         let states = self.environment.run_states().await.unwrap();
-        states.begin(new).await.unwrap().0.reference()
+        states.begin_run(states.new_origin(&new)).await.unwrap().0.reference()
     }
 
     fn record_answer(&self, answer: Answer) -> Answer {
@@ -205,14 +208,11 @@ impl Scene {
     }
 
     pub(crate) async fn plan(&self, run: &RunReference) -> Answer {
-        self.record_answer(
-            on_own_stack(run_worker::plan::plan(
-                &self.environment,
-                Invocation { run: run.clone() },
-            ))
-            .await
-            .unwrap(),
-        )
+        self.record_answer(self.try_to_plan(run).await.unwrap())
+    }
+
+    pub(crate) async fn try_to_plan(&self, run: &RunReference) -> Result<Answer, StepError> {
+        on_own_stack(plan_on(&self.environment, invocation(run), &unhurried(self))).await.map(stays)
     }
 
     /// Renders the plan that `run` names.
@@ -222,27 +222,25 @@ impl Scene {
 
     async fn render_response(&self, run: &RunReference, response: serde_json::Value) -> Answer {
         let invocation = RenderInvocation { run: run.clone(), response };
-        run_control::render::render(&self.environment, invocation, None).await.unwrap()
+        run_control::render::render(&self.environment, invocation, None).await.unwrap().answer
     }
 
     async fn validate(&self, run: &RunReference) -> Answer {
-        let invocation = Invocation { run: run.clone() };
-        self.record_answer(
-            on_own_stack(run_worker::validate::validate(&self.environment, invocation))
-                .await
-                .unwrap(),
-        )
+        self.record_answer(self.try_to_validate(run).await.unwrap())
     }
 
-    async fn apply(&self, run: &RunReference) -> Answer {
-        let end = Timestamp::from_second(1_000_000).unwrap() + SignedDuration::from_mins(10);
-        let invocation = Invocation { run: run.clone() };
-        let step = on_own_stack(run_worker::apply::apply(
-            &self.environment,
-            invocation,
-            Deadline::at(end),
-        ));
-        self.record_answer(step.await.unwrap())
+    async fn try_to_validate(&self, run: &RunReference) -> Result<Answer, StepError> {
+        on_own_stack(validate_on(&self.environment, invocation(run), &unhurried(self)))
+            .await
+            .map(stays)
+    }
+
+    pub(crate) async fn apply(&self, run: &RunReference) -> Answer {
+        self.record_answer(self.try_to_apply(run).await.unwrap())
+    }
+
+    async fn try_to_apply(&self, run: &RunReference) -> Result<Answer, StepError> {
+        on_own_stack(apply_on(&self.environment, invocation(run), &lambda(self))).await.map(stays)
     }
 
     pub(crate) async fn report(
@@ -257,6 +255,7 @@ impl Scene {
             outcome,
             code: code.map(str::to_owned),
             task_token: (outcome == Outcome::Waiting).then(|| "token".to_owned()),
+            machine: None,
         };
         let notifiers = async |_state: Run| {
             vec![
@@ -272,9 +271,9 @@ impl Scene {
         reports.lock().unwrap().pop().unwrap()
     }
 
-    pub(crate) async fn state(&self, run: &RunReference) -> RunState {
+    pub(crate) async fn state(&self, run: &RunReference) -> StoredRun {
         let states = self.environment.run_states().await.unwrap();
-        states.read(&run.estate, &run.run).await.unwrap()
+        states.stored_run(&run.estate, &run.run).await.unwrap()
     }
 
     async fn approve(&self, run: &RunReference) {
@@ -282,7 +281,7 @@ impl Scene {
         let state = self.state(run).await;
         let plan = run.plan.clone().unwrap();
         let grace = Principal::from_stored("grace");
-        approval::record(&states, &state.estate, &state.run, &plan, Decision::Approved, &grace)
+        approval::record(&states, &state.estate, &state.id, &plan, Decision::Approved, &grace)
             .await
             .unwrap();
     }

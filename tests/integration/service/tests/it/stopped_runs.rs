@@ -4,13 +4,15 @@
 use crate::steps::{FILES, scene, success};
 use engine_model::environment::identifiers::RunId;
 use run_control::notify::{Notifier, NotifyError, comment};
-use run_model::reference::{Answer, Invocation, Mode, Outcome, ReportInvocation};
+use run_model::reference::{Answer, Mode, Outcome, ReportInvocation};
 use run_model::run::Run;
-use run_model::state::RunState;
+use run_model::run::StoredRun;
+use run_model::run::lifecycle::Event;
 use run_model::status::Status;
 use run_step::error::StepError;
 use std::sync::Arc;
 use test_environment::SetClock;
+use test_runs::apply_event;
 
 const DEPLOYMENT: &str = r#"
 [repositories."github.com/acme/infra"]
@@ -19,8 +21,8 @@ repository = "github.com/acme/infra"
 "#;
 
 /// Changes the state as a newer push does.
-fn give_way(state: &mut RunState) {
-    state.superseded_by = Some(RunId::from_stored("r2"));
+fn give_way(state: &mut StoredRun) {
+    apply_event(state, &Event::SupersededBy(RunId::from_stored("r2")));
 }
 
 #[tokio::test]
@@ -31,7 +33,7 @@ async fn a_run_that_gave_way_to_a_newer_push_ends_at_its_next_step_and_says_so()
         let run = run.clone();
         async move {
             let states = environment.run_states().await.unwrap();
-            states.change(&run.estate, &run.run, give_way).await.unwrap();
+            states.change_run(&run.estate, &run.run, give_way).await.unwrap();
         }
     };
     let begun = scene.begin("r1", Mode::Deploy).await;
@@ -53,16 +55,17 @@ async fn nobody_is_asked_to_approve_what_gave_way_to_a_newer_push() {
     let run = success(scene.fetch(&run, FILES).await);
     let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
     let states = scene.environment.run_states().await.unwrap();
-    states.change(&run.estate, &run.run, give_way).await.unwrap();
+    states.change_run(&run.estate, &run.run, give_way).await.unwrap();
     let outcome = Outcome::Waiting;
     let task_token = Some("token".to_owned());
-    let invocation = ReportInvocation { run: run.clone(), outcome, code: None, task_token };
+    let invocation =
+        ReportInvocation { run: run.clone(), outcome, code: None, task_token, machine: None };
     let notifiers = async |_state: Run| Vec::<Result<Box<dyn Notifier>, NotifyError>>::new();
     let response =
         run_control::report::report(&scene.environment, invocation, None, notifiers).await;
     let error = response.unwrap_err();
     assert!(matches!(error, StepError::Superseded { .. }), "{error}");
-    assert_eq!(scene.state(&run).await.task_token, None);
+    assert_eq!(scene.state(&run).await.progress.task_token, None);
     let report = scene.report(&run, Outcome::Superseded, None).await;
     assert_eq!(report.status, Status::Superseded);
 }
@@ -90,7 +93,7 @@ async fn a_run_that_begins_a_day_late_changes_nothing_and_says_how_to_go_on() {
                 && comment_text.contains("nothing was changed"),
             "{comment_text}"
         );
-        let again = run_worker::plan::plan(&scene.environment, Invocation { run }).await.unwrap();
+        let again = scene.try_to_plan(&run).await.unwrap();
         assert!(matches!(again, Answer::Failed { .. }), "{again:?}");
     }
 }

@@ -11,6 +11,7 @@ use run_store::approval;
 use run_store::stores::DeploymentStores;
 use serde_json::json;
 use test_environment::Nowhere;
+use test_runs::forge_status;
 
 impl Scene {
     /// The run of a push by the first of `authors`, with one commit by each.
@@ -29,7 +30,7 @@ impl Scene {
         let states = self.environment.run_states().await.unwrap();
         let estate = reference("network");
         let id = RunId::from_stored(run);
-        states.change(&estate, &id, |state| state.status = Status::Failed).await.unwrap();
+        states.change_run(&estate, &id, |state| forge_status(state, Status::Failed)).await.unwrap();
         let path = format!("/runs/{run}/retry");
         let retry = body(&self.post(ADA, &path, json!({"estate": "network"})).await);
         let retry = retry["run"].as_str().unwrap().to_owned();

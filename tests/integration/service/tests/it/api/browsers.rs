@@ -105,7 +105,7 @@ async fn declining_ends_the_wait_and_the_page_says_so_at_once() {
     assert_eq!(declined.status, 303, "{declined:?}");
     assert_eq!(scene.take_requests(), [format!("fail token-of-{run} Declined")]);
     // The decision is recorded, but the run's status has not changed yet.
-    assert_eq!(scene.state(&run, "network").await.status, Status::WaitingForApproval);
+    assert_eq!(scene.state(&run, "network").await.status(), Status::WaitingForApproval);
     let shown = page(&scene, GRACE, &run).await.body;
     assert!(shown.contains("<dt>Declined by</dt>") && shown.contains("The plan was declined"));
     assert!(!shown.contains("method=\"post\"") && !shown.contains(" approve "), "{shown}");
@@ -192,7 +192,7 @@ async fn what_another_sites_page_has_a_browser_send_is_refused() {
         assert_eq!(scene.answer(&request).await.status, 403, "{path}");
     }
     assert!(scene.take_requests().is_empty());
-    assert_eq!(scene.state(&run, "network").await.status, Status::WaitingForApproval);
+    assert_eq!(scene.state(&run, "network").await.status(), Status::WaitingForApproval);
     let states = scene.environment.run_states().await.unwrap();
     let run = RunId::from_stored(run);
     assert!(approval::find(&states, &reference("network"), &run).await.unwrap().is_none());
@@ -271,9 +271,9 @@ async fn the_first_decision_counts() {
     let (scene, run) = waiting().await;
     let states = scene.environment.run_states().await.unwrap();
     let state = scene.state(&run, "network").await;
-    let plan = state.plan.clone().unwrap();
+    let plan = state.progress.plan.clone().unwrap();
     let ada = Principal::from_stored(ADA);
-    approval::record(&states, &state.estate, &state.run, &plan, Decision::Declined, &ada)
+    approval::record(&states, &state.estate, &state.id, &plan, Decision::Declined, &ada)
         .await
         .unwrap();
     let path = format!("/runs/{run}/approve");

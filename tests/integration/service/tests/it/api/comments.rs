@@ -8,8 +8,8 @@ use super::{SECRET, Scene, body, scene};
 use run_api::{ApiRequest, ApiResponse};
 use run_model::author::Author;
 use run_model::reference::Mode;
+use run_model::run::StoredRun;
 use run_model::source::RunSource;
-use run_model::state::RunState;
 use run_model::status::Status;
 use serde_json::{Value, json};
 
@@ -46,8 +46,8 @@ pub(super) async fn planned() -> (Scene, String) {
     (scene, begun[0].clone())
 }
 
-fn sha(state: &RunState) -> &str {
-    match &state.source {
+fn sha(state: &StoredRun) -> &str {
+    match &state.unverified_request().source {
         RunSource::Commit(commit) => &commit.sha,
         _ => panic!("no commit"),
     }
@@ -64,9 +64,9 @@ async fn who_may_plan_has_a_pull_request_planned_again() {
     assert_eq!(scene.take_requests(), [format!("start {run}")]);
     let state = scene.state(run, "network").await;
     let before = scene.state(&first, "network").await;
-    assert_eq!(state.mode, Mode::Plan);
-    assert_eq!(&state.source, &before.source);
-    assert_eq!(state.author, Author::Login("ADA".into()));
+    assert_eq!(state.unverified_request().mode, Mode::Plan);
+    assert_eq!(&state.unverified_request().source, &before.unverified_request().source);
+    assert_eq!(state.unverified_request().author, Author::Login("ADA".into()));
 
     // A repeated webhook starts no second run, but another comment does.
     scene.clock.advance(10);
@@ -192,8 +192,8 @@ async fn what_waits_for_an_approval_goes_on_waiting() {
     let run = runs(&commented(&scene, &comment(1, "ada", "plumb plan")).await).remove(0);
     assert_eq!(scene.take_requests(), [format!("start {run}")]);
     let state = scene.state(&waiting, "network").await;
-    assert_eq!(state.status, Status::WaitingForApproval);
-    assert_eq!(state.superseded_by, None);
+    assert_eq!(state.status(), Status::WaitingForApproval);
+    assert_eq!(state.superseded_by(), None);
 }
 
 #[tokio::test]
@@ -233,7 +233,7 @@ async fn gitlab_likewise() {
     assert_ne!(*run, first);
     assert_eq!(scene.take_requests(), [format!("start {run}")]);
     let state = scene.state(run, "platform").await;
-    assert_eq!(state.mode, Mode::Plan);
+    assert_eq!(state.unverified_request().mode, Mode::Plan);
     assert_eq!(sha(&state), &*"c".repeat(40));
     assert_eq!(runs(&answer(&note, SECRET).await), begun);
     scene.take_requests();

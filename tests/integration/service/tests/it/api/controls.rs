@@ -6,16 +6,17 @@ use super::{ADA, GRACE, READER, Scene, body, reference, scene};
 use engine_model::environment::identifiers::RunId;
 use run_api::ApiResponse;
 use run_model::progress::ProgressLog;
+use run_model::run::StoredRun;
 use run_model::runner::StepName;
 use run_model::source::{RevisionName, RunSource};
-use run_model::state::RunState;
 use run_model::status::Status;
 use serde_json::json;
+use test_runs::forge_status;
 
 impl Scene {
-    pub(super) async fn edit(&self, run: &str, change: impl Fn(&mut RunState) + Send + Sync) {
+    pub(super) async fn edit(&self, run: &str, change: impl Fn(&mut StoredRun) + Send + Sync) {
         let states = self.environment.run_states().await.unwrap();
-        states.change(&reference("network"), &RunId::from_stored(run), change).await.unwrap();
+        states.change_run(&reference("network"), &RunId::from_stored(run), change).await.unwrap();
     }
 
     async fn control(&self, user: &str, run: &str, verb: &str) -> ApiResponse {
@@ -37,7 +38,7 @@ async fn a_stop_marks_an_apply_and_cancels_any_other_run() {
     let scene = scene().await;
     let run = started(&scene).await;
     assert_eq!(scene.buttons(ADA, &run).await, ["cancel"]);
-    scene.edit(&run, |state| state.status = Status::Applying).await;
+    scene.edit(&run, |state| forge_status(state, Status::Applying)).await;
     assert_eq!(scene.buttons(ADA, &run).await, ["stop"]);
     for user in [GRACE, READER] {
         assert!(scene.buttons(user, &run).await.is_empty());
@@ -63,7 +64,7 @@ async fn a_retry_submits_the_same_commit_once() {
     let sha = "a".repeat(40);
     let run = runs(&scene.answer(&delivery_of_push(&sha, &["network/a.tf"])).await).remove(0);
     assert_eq!(scene.control(ADA, &run, "retry").await.status, 409, "it has not ended");
-    scene.edit(&run, |state| state.status = Status::Failed).await;
+    scene.edit(&run, |state| forge_status(state, Status::Failed)).await;
     assert_eq!(scene.buttons(ADA, &run).await, ["retry"]);
     assert!(scene.buttons(GRACE, &run).await.is_empty());
     assert_eq!(scene.control(GRACE, &run, "retry").await.status, 403);
@@ -72,13 +73,15 @@ async fn a_retry_submits_the_same_commit_once() {
     let first = retry().await;
     assert_eq!(retry().await, first);
     let state = scene.state(&first, "network").await;
-    assert_eq!(state.author.principal().as_str(), ADA);
-    let RunSource::Revision(revision) = state.source else { panic!("no revision") };
+    assert_eq!(state.unverified_request().author.principal().as_str(), ADA);
+    let RunSource::Revision(revision) = &state.unverified_request().source else {
+        panic!("no revision")
+    };
     assert_eq!(revision.name, RevisionName::Hash(sha));
-    scene.edit(&first, |state| state.status = Status::Cancelled).await;
+    scene.edit(&first, |state| forge_status(state, Status::Cancelled)).await;
     let second = retry().await;
     assert_ne!(second, first);
-    scene.edit(&second, |state| state.status = Status::Superseded).await;
+    scene.edit(&second, |state| forge_status(state, Status::Superseded)).await;
     assert_eq!(scene.control(ADA, &second, "retry").await.status, 409);
 }
 
@@ -90,9 +93,12 @@ async fn a_retry_needs_the_permissions_of_the_options_in_the_origin() {
     let mut origin = states.origin(&reference("network"), &earlier).await.unwrap().unwrap();
     origin.run = RunId::from_stored("destroy");
     origin.options.destroy = true;
-    states.begin_with(origin).await.unwrap();
+    states.begin_run(origin).await.unwrap();
     scene
-        .edit("destroy", |state| (state.status, state.options.destroy) = (Status::Failed, false))
+        .edit("destroy", |state| {
+            forge_status(state, Status::Failed);
+            state.request_copy_mut().options.destroy = false;
+        })
         .await;
     let refused = scene.control(ADA, "destroy", "retry").await;
     assert!(refused.status == 403 && refused.body.contains("destroy"), "{refused:?}");
@@ -107,7 +113,10 @@ async fn a_page_shows_the_failures_and_the_last_lines_as_text() {
     log.tail = format!("first line\n{}<img src=x>\u{202e}\n", "é middle\n".repeat(10_000));
     log.failures.push("<b>a.b</b>: Creation errored".to_owned());
     scene
-        .edit(&run, |state| (state.status, state.progress) = (Status::Applying, vec![log.clone()]))
+        .edit(&run, |state| {
+            forge_status(state, Status::Applying);
+            state.progress.logs = vec![log.clone()];
+        })
         .await;
     let page = scene.page(READER, &format!("/runs/{run}"), Some("network")).await.body;
     for shown in

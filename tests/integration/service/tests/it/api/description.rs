@@ -1,6 +1,7 @@
 //! The OpenAPI description has exactly the API's routes, and the schemas of the types that it
 //! responds with.
 
+use crate::generated::assert_is_generated;
 use run_api::intake::Receipt;
 use run_api::responses::*;
 use run_api::{ApiRequest, ApiResponse, ROUTES, Route};
@@ -103,7 +104,7 @@ fn join_lines(schema: &mut Schema) {
 }
 
 #[test]
-fn the_schemas_of_responses_are_those_of_their_types() {
+fn the_generated_schemas_of_responses_are_those_of_their_types() {
     let settings = SchemaSettings::draft2020_12().for_serialize();
     let mut generator = settings.with_transform(RecursiveTransform(join_lines)).into_generator();
     for body in bodies() {
@@ -114,15 +115,7 @@ fn the_schemas_of_responses_are_those_of_their_types() {
         "$comment": "Generated from the types in shared/run_api/src/responses. Later releases may add fields and values.",
         "$defs": generator.take_definitions(true),
     });
-    let path = format!("{FOLDER}/responses.json");
-    let generated = format!("{schemas:#}\n");
-    if std::env::var_os("UPDATE_GENERATED").is_some() {
-        std::fs::write(&path, &generated).unwrap();
-    }
-    assert!(
-        std::fs::read_to_string(path).unwrap() == generated,
-        "functions/api/responses.json is out of date; run this test with UPDATE_GENERATED=1"
-    );
+    assert_is_generated("functions/api/responses.json", &format!("{schemas:#}\n"));
 }
 
 #[test]

@@ -9,8 +9,9 @@ use run_control::notify::{Notifier, NotifyError, Report, SweepReport};
 use run_model::author::Author;
 use run_model::deployment::Deployment;
 use run_model::reference::{Mode, Outcome, ReportInvocation, RunReference};
+use run_model::run::StoredRun;
 use run_model::source::{Revision, RevisionName, RunSource};
-use run_model::state::{NewRun, RunState};
+use run_model::state::NewRun;
 use run_model::status::Status;
 use run_model::sweep::{SweepInvocation, SweepReference};
 use run_store::artifact::put_by_digest;
@@ -100,13 +101,13 @@ impl Scene {
             plan: None,
         };
         let states = self.environment.run_states().await.unwrap();
-        let run = states.begin(new).await.unwrap().0.reference();
+        let run = states.begin_run(states.new_origin(&new)).await.unwrap().0.reference();
         let check = json!({"at": at, "began": at - seconds, "findings": findings, "scope": scope});
         let check = check.to_string();
         let stores = self.environment.stores(&estate.0).await.unwrap();
         let check = put_by_digest(&*stores.artifacts, "notes", check.into()).await.unwrap();
-        let planned = |state: &mut RunState| state.findings = Some(check.clone());
-        states.change(&estate, &run.run, planned).await.unwrap();
+        let planned = |state: &mut StoredRun| state.progress.findings = Some(check.clone());
+        states.change_run(&estate, &run.run, planned).await.unwrap();
         run
     }
 
@@ -116,7 +117,8 @@ impl Scene {
         for _ in 0..2 {
             let run = run.clone();
             let outcome = Outcome::Planned;
-            let invocation = ReportInvocation { run, outcome, code: None, task_token: None };
+            let invocation =
+                ReportInvocation { run, outcome, code: None, task_token: None, machine: None };
             run_control::report::report(&self.environment, invocation, None, async |_| Vec::new())
                 .await
                 .unwrap();
@@ -128,7 +130,7 @@ impl Scene {
             .iter()
             .map(|finding| format!("+{}", finding.address))
             .chain(transitions.resolved.iter().map(|finding| format!("-{}", finding.address)));
-        (self.state(run.run.as_str(), "network").await.status, labels.collect())
+        (self.state(run.run.as_str(), "network").await.status(), labels.collect())
     }
 
     async fn finds(&self, findings: &[Finding]) -> (Status, String) {

@@ -114,7 +114,7 @@ impl Https for Site {
             "/user" => {
                 assert_eq!(request.headers()["authorization"], "Bearer access");
                 let (status, body) = self.user_info.lock().unwrap().clone();
-                return Ok(crate::reports::fake_host::response(status, &[], &body));
+                return Ok(test_runs::fake_host::response(status, &[], &body));
             }
             "/keys" => {
                 let key = Jwk::from_encoding_key(&self.key, Algorithm::ES256).unwrap();
@@ -363,7 +363,7 @@ async fn a_group_member_approves_in_person_and_never_their_own_change() {
     assert_eq!(site.respond(post(&path, &session, "same-origin")).await.status, 202);
     let states = site.scene.environment.run_states().await.unwrap();
     let state = site.scene.state(&run, "network").await;
-    let approval = approval::find(&states, &state.estate, &state.run).await.unwrap().unwrap();
+    let approval = approval::find(&states, &state.estate, &state.id).await.unwrap().unwrap();
     assert_eq!(approval.principal.as_str(), "https://id.example#u1");
 }
 

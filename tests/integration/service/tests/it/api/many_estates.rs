@@ -10,8 +10,10 @@ use run_api::{Api, ApiRequest, ApiResponse};
 use run_model::artifact::ArtifactReference;
 use run_model::author::Author;
 use run_model::reference::Mode;
+use run_model::run::StoredRun;
+use run_model::run::lifecycle::Event;
 use run_model::source::{Commit, RunSource};
-use run_model::state::{NewRun, RunState};
+use run_model::state::NewRun;
 use run_model::status::Status;
 use run_store::artifact::put_by_digest;
 use run_store::ledger::branch::Branch;
@@ -20,6 +22,8 @@ use run_store::stores::DeploymentStores;
 use serde_json::{Value, json};
 use std::sync::Arc;
 use test_environment::Nowhere;
+use test_runs::apply_event;
+use test_runs::forge_status;
 use tokio::sync::Notify;
 use views::run_report::{ChangeReport, DiffRow, PlanReport, RowValue, StepReport};
 
@@ -89,7 +93,7 @@ impl Fleet {
         estate: &str,
         run: &str,
         mode: Mode,
-        change: impl Fn(&mut RunState) + Send + Sync,
+        change: impl Fn(&mut StoredRun) + Send + Sync,
     ) {
         self.scene.clock.advance(1);
         let commit = Commit {
@@ -109,16 +113,16 @@ impl Fleet {
             bundle: None,
             plan: None,
         };
-        let (state, _) = self.states.begin(new).await.unwrap();
-        self.states.change(&state.estate, &state.run, change).await.unwrap();
+        let (state, _) = self.states.begin_run(self.states.new_origin(&new)).await.unwrap();
+        self.states.change_run(&state.estate, &state.id, change).await.unwrap();
     }
 
     /// Stores a finished drift check. `part` is its stored output, or `None` if it found no drift.
     async fn check(&self, estate: &str, run: &str, part: Option<&ArtifactReference>) {
-        let end = |state: &mut RunState| {
-            state.status = if part.is_some() { Status::Told } else { Status::NothingToDo };
-            state.has_changes = part.is_some();
-            state.parts = part.into_iter().cloned().collect();
+        let end = |state: &mut StoredRun| {
+            forge_status(state, if part.is_some() { Status::Told } else { Status::NothingToDo });
+            state.progress.has_changes = part.is_some();
+            state.progress.parts = part.into_iter().cloned().collect();
         };
         self.run(estate, run, Mode::Drift, end).await;
     }
@@ -162,8 +166,8 @@ impl Fleet {
     }
 }
 
-fn status(status: Status) -> impl Fn(&mut RunState) + Send + Sync {
-    move |state| state.status = status
+fn status(status: Status) -> impl Fn(&mut StoredRun) + Send + Sync {
+    move |state| forge_status(state, status)
 }
 
 /// The dashboard's list of runs that wait for the user.
@@ -309,7 +313,7 @@ async fn a_function_that_dies_between_a_state_and_its_summary_leaves_nothing_wro
         let random = fleet.scene.environment.random.clone();
         let states = RunStates::new(Arc::new(store), fleet.scene.clock.clone(), random);
         tokio::select! {
-            _ = states.change(&estate, &run, status(to)) => panic!("the function survived"),
+            _ = states.change_run(&estate, &run, status(to)) => panic!("the function survived"),
             () = died.notified() => {}
         }
     };
@@ -338,7 +342,7 @@ async fn a_repeated_step_or_a_reader_repairs_a_summary() {
     overwrite(before).await;
     let estate = reference("e0000");
     let run = RunId::from_stored("second");
-    fleet.states.change(&estate, &run, status(Status::NothingToDo)).await.unwrap_err();
+    fleet.states.change_run(&estate, &run, status(Status::NothingToDo)).await.unwrap_err();
     assert_eq!(last_check().await, "second");
     overwrite("damaged".into()).await;
     assert_eq!(last_check().await, "second");
@@ -361,8 +365,10 @@ async fn a_long_text_is_shortened_and_can_be_read_in_parts() {
     let fleet = fleet(1).await;
     let text = format!("start\n{}Plan: 1 to add.", "  + \"é\\\" = \t\n".repeat(500_000));
     let note = fleet.store_note(text.clone().into_bytes()).await;
-    let fail =
-        |state: &mut RunState| (state.status, state.notes) = (Status::Failed, vec![note.clone()]);
+    let fail = |state: &mut StoredRun| {
+        forge_status(state, Status::Failed);
+        state.progress.notes = vec![note.clone()];
+    };
     fleet.run("e0000", "r1", Mode::Plan, fail).await;
     let run = body(&fleet.get(GRACE, "/runs/r1", JSON).await.0);
     let shortened = run["text"].as_str().unwrap();
@@ -392,10 +398,10 @@ async fn a_scan_of_a_thousand_estates_reads_the_runs_of_a_hundred() {
             fleet.check(estate, &format!("{estate}-check-{day}"), None).await;
         }
     }
-    let cancelled_but_not_woken = |state: &mut RunState| {
-        state.status = Status::WaitingForApproval;
-        state.task_token = Some("token".into());
-        state.cancelled_by = Some(Principal::from_stored(ADA));
+    let cancelled_but_not_woken = |state: &mut StoredRun| {
+        forge_status(state, Status::WaitingForApproval);
+        state.progress.task_token = Some("token".into());
+        apply_event(state, &Event::CancelledBy(Principal::from_stored(ADA)));
     };
     fleet.get(GRACE, "/", HTML).await;
     fleet.run("e0999", "stopped", Mode::Deploy, cancelled_but_not_woken).await;
@@ -419,9 +425,9 @@ async fn a_run_that_no_summary_shows_is_recovered_when_its_estate_has_its_turn()
     // These estates' summaries will always show a stopped run. They must not keep the other estates
     // from being read.
     for estate in &fleet.estates[..120] {
-        let stop = |state: &mut RunState| {
-            state.status = Status::WaitingForApproval;
-            state.cancelled_by = Some(Principal::from_stored(ADA));
+        let stop = |state: &mut StoredRun| {
+            forge_status(state, Status::WaitingForApproval);
+            apply_event(state, &Event::CancelledBy(Principal::from_stored(ADA)));
         };
         fleet.run(estate, &format!("{estate}-stopped"), Mode::Deploy, stop).await;
     }

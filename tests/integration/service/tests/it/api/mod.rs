@@ -30,7 +30,7 @@ use records::{Key, PutMode};
 use run_api::{Api, ApiRequest, ApiResponse};
 use run_model::artifact::ArtifactReference;
 use run_model::reference::{EstateReference, PlanReference};
-use run_model::state::RunState;
+use run_model::run::StoredRun;
 use run_model::status::Status;
 use run_step::environment::function::FunctionEnvironment;
 use run_step::environment::local::Handover;
@@ -42,6 +42,7 @@ use state_machine::executions::{ExecutionError, Executions};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use test_environment::{Counter, Nowhere, SetClock};
+use test_runs::forge_status;
 use views::run_report::{Counts, PlanReport, StepReport};
 
 const SECRET: &str = "it's a secret";
@@ -226,9 +227,9 @@ impl Scene {
         std::mem::take(&mut self.executions.0.lock().unwrap())
     }
 
-    async fn state(&self, run: &str, estate: &str) -> RunState {
+    async fn state(&self, run: &str, estate: &str) -> StoredRun {
         let states = self.environment.run_states().await.unwrap();
-        states.read(&reference(estate), &RunId::from_stored(run)).await.unwrap()
+        states.stored_run(&reference(estate), &RunId::from_stored(run)).await.unwrap()
     }
 
     /// Puts a run into the state in which `report` leaves it while it waits for approval.
@@ -261,12 +262,12 @@ impl Scene {
         if store.get(&key).await.unwrap().is_none() {
             store.put_if_absent(&key, rendering.to_string().into()).await.unwrap();
         }
-        let wait = |state: &mut RunState| {
-            state.status = Status::WaitingForApproval;
-            state.task_token = Some(format!("token-of-{run}"));
-            state.plan = Some(plan.clone());
+        let wait = |state: &mut StoredRun| {
+            forge_status(state, Status::WaitingForApproval);
+            state.progress.task_token = Some(format!("token-of-{run}"));
+            state.progress.plan = Some(plan.clone());
         };
-        states.change(&reference(estate), &RunId::from_stored(run), wait).await.unwrap();
+        states.change_run(&reference(estate), &RunId::from_stored(run), wait).await.unwrap();
     }
 
     /// Stores the plan with the ID `plan` for the run's page, both as the rendered plan and as a
@@ -278,8 +279,8 @@ impl Scene {
         put_by_digest(&*stores.artifacts, "~rendered", part.clone().into()).await.unwrap();
         let part = put_by_digest(&*stores.artifacts, "notes", part.into()).await.unwrap();
         let states = self.environment.run_states().await.unwrap();
-        let set_parts = |state: &mut RunState| state.parts = vec![part.clone()];
-        states.change(&estate, &RunId::from_stored(run), set_parts).await.unwrap();
+        let set_parts = |state: &mut StoredRun| state.progress.parts = vec![part.clone()];
+        states.change_run(&estate, &RunId::from_stored(run), set_parts).await.unwrap();
     }
 }
 

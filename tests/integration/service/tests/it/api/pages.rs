@@ -6,9 +6,10 @@ use super::{ADA, GRACE, READER, Scene, body, reference, scene};
 use engine_model::environment::identifiers::{Principal, RunId};
 use run_api::{ApiRequest, ApiResponse};
 use run_model::codes::UNTOUCHED;
+use run_model::run::StoredRun;
 use run_model::source::{Commit, RunSource};
-use run_model::state::RunState;
 use run_model::status::Status;
+use test_runs::forge_status;
 
 /// The markup of the section with the heading `h-ID`, or nothing.
 fn section<'p>(page: &'p ApiResponse, id: &str) -> &'p str {
@@ -17,9 +18,9 @@ fn section<'p>(page: &'p ApiResponse, id: &str) -> &'p str {
     rest.split("</section>").next().unwrap()
 }
 
-async fn change(scene: &Scene, run: &str, change: impl Fn(&mut RunState) + Send + Sync) {
+async fn change(scene: &Scene, run: &str, change: impl Fn(&mut StoredRun) + Send + Sync) {
     let states = scene.environment.run_states().await.unwrap();
-    states.change(&reference("network"), &RunId::from_stored(run), change).await.unwrap();
+    states.change_run(&reference("network"), &RunId::from_stored(run), change).await.unwrap();
 }
 
 async fn pushed(scene: &Scene, letter: &str, file: &str) -> String {
@@ -53,7 +54,7 @@ async fn the_home_page_lists_each_commit_once() {
     let scene = scene().await;
     for letter in ["a", "b"] {
         let run = pushed(&scene, letter, "network/a.tf").await;
-        change(&scene, &run, |state| state.status = Status::Applied).await;
+        change(&scene, &run, |state| forge_status(state, Status::Applied)).await;
     }
     let push = delivery_of_push(&"c".repeat(40), &["network/a.tf", "service/a.tf"]);
     let both_runs = runs(&scene.answer(&push).await);
@@ -77,7 +78,7 @@ async fn a_forged_state_cannot_hide_a_rollback_from_its_page() {
         .change_origin(&estate, &id, |origin| origin.rollback = Some("b".repeat(40)))
         .await
         .unwrap();
-    change(&scene, &run, |state| state.order.rollback = None).await;
+    change(&scene, &run, |state| state.request_copy_mut().rollback = None).await;
     for path in [format!("/runs/{run}"), format!("/rollouts/{}", "a".repeat(40))] {
         let page = scene.page(GRACE, &path, None).await.body;
         assert!(page.contains("<h1>Rollback from bbbbbbb to aaaaaaa</h1>"), "{path}");
@@ -114,13 +115,13 @@ async fn pages_show_only_the_estates_that_the_user_may_read() {
 async fn a_push_that_does_not_affect_an_estate_is_not_its_last_run() {
     let scene = scene().await;
     let failed = pushed(&scene, "a", "network/a.tf").await;
-    change(&scene, &failed, |state| state.status = Status::Failed).await;
+    change(&scene, &failed, |state| forge_status(state, Status::Failed)).await;
     let other = pushed(&scene, "b", "network/a.tf").await;
-    change(&scene, &other, |state| state.status = Status::Fetched).await;
+    change(&scene, &other, |state| forge_status(state, Status::Fetched)).await;
     assert!(section(&scene.page(READER, "/", None).await, "estates").contains(&other));
-    let untouched = |state: &mut RunState| {
-        state.status = Status::NothingToDo;
-        state.code = Some(UNTOUCHED.to_owned());
+    let untouched = |state: &mut StoredRun| {
+        forge_status(state, Status::NothingToDo);
+        state.progress.code = Some(UNTOUCHED.to_owned());
     };
     change(&scene, &other, untouched).await;
     for (path, id) in [("/", "estates"), ("/estates/network", "runs")] {
@@ -137,7 +138,10 @@ async fn a_run_links_to_its_estate_commit_and_pull_request() {
         let sha = "c".repeat(40);
         let branch = "main".to_owned();
         let commit = Commit { repository: repository.into(), sha, branch, pull_request: Some(7) };
-        change(&scene, &run, |state| state.source = RunSource::Commit(commit.clone())).await;
+        change(&scene, &run, |state| {
+            state.request_copy_mut().source = RunSource::Commit(commit.clone())
+        })
+        .await;
         scene.page(READER, "/estates/network", None).await.body
     };
     let github = page_for("github.com/acme/infra").await;
@@ -193,11 +197,11 @@ async fn a_page_can_poll_for_changes_until_its_run_has_ended() {
         assert_eq!(poll(path, &page).await.status, 304, "{path}");
         pages.push((path, page));
     }
-    change(&scene, &run, |state| state.status = Status::Applying).await;
+    change(&scene, &run, |state| forge_status(state, Status::Applying)).await;
     for (path, page) in &pages {
         assert!(poll(path, page).await.body.contains(">applying<"), "{path}");
     }
-    change(&scene, &run, |state| state.status = Status::Applied).await;
+    change(&scene, &run, |state| forge_status(state, Status::Applied)).await;
     let ended = scene.page(GRACE, &run_path, None).await;
     assert!(!allows(&ended, "connect-src") && !ended.body.contains("fetch("));
 }

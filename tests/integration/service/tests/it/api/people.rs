@@ -4,11 +4,12 @@ use super::{ADA, DIGEST, GRACE, READER, Scene, body, reference, scene};
 use engine_model::environment::identifiers::{Principal, RunId};
 use run_api::{Api, ApiResponse};
 use run_model::reference::Mode;
-use run_model::state::RunState;
+use run_model::run::StoredRun;
 use run_model::status::Status;
 use run_store::approval;
 use run_store::approval::Decision;
 use serde_json::json;
+use test_runs::forge_status;
 
 const COMMIT: &str = "0123456789abcdef0123456789abcdef01234567";
 
@@ -97,9 +98,9 @@ async fn an_approval_wakes_the_run_and_is_there_before() {
     assert_eq!(scene.take_requests(), [format!("succeed token-of-{run}")]);
     let states = scene.environment.run_states().await.unwrap();
     let state = scene.state(&run, "network").await;
-    let recorded = approval::find(&states, &state.estate, &state.run).await.unwrap().unwrap();
+    let recorded = approval::find(&states, &state.estate, &state.id).await.unwrap().unwrap();
     assert_eq!(recorded.principal, Principal::from_stored(GRACE));
-    assert_eq!(state.status, Status::Approved);
+    assert_eq!(state.status(), Status::Approved);
 }
 
 #[tokio::test]
@@ -109,9 +110,9 @@ async fn a_decision_that_the_run_did_not_hear_of_is_passed_on_by_whoever_decides
     scene.wait(&run, "network").await;
     let states = scene.environment.run_states().await.unwrap();
     let state = scene.state(&run, "network").await;
-    let plan = state.plan.clone().unwrap();
+    let plan = state.progress.plan.clone().unwrap();
     let first = Principal::from_stored("first");
-    approval::record(&states, &state.estate, &state.run, &plan, Decision::Approved, &first)
+    approval::record(&states, &state.estate, &state.id, &plan, Decision::Approved, &first)
         .await
         .unwrap();
     let path = format!("/runs/{run}/reject");
@@ -120,7 +121,7 @@ async fn a_decision_that_the_run_did_not_hear_of_is_passed_on_by_whoever_decides
     let path = format!("/runs/{run}/approve");
     assert_eq!(scene.post(GRACE, &path, decision(DIGEST)).await.status, 202);
     assert_eq!(scene.take_requests(), [format!("succeed token-of-{run}")]);
-    let recorded = approval::find(&states, &state.estate, &state.run).await.unwrap().unwrap();
+    let recorded = approval::find(&states, &state.estate, &state.id).await.unwrap().unwrap();
     assert_eq!(recorded.principal, first, "the first decision counts");
 }
 
@@ -144,7 +145,10 @@ async fn a_run_is_stopped_unless_it_changes_things() {
     let path = format!("/runs/{run}/cancel");
     let estate = || json!({"estate": "network"});
     assert_eq!(scene.post(ADA, &path, estate()).await.status, 202);
-    assert_eq!(scene.state(&run, "network").await.cancelled_by, Some(Principal::from_stored(ADA)));
+    assert_eq!(
+        scene.state(&run, "network").await.cancelled_by(),
+        Some(&Principal::from_stored(ADA))
+    );
     assert_eq!(
         scene.take_requests(),
         [format!("start {run}")],
@@ -154,15 +158,18 @@ async fn a_run_is_stopped_unless_it_changes_things() {
     assert_eq!(scene.post(ADA, &path, estate()).await.status, 202);
     assert_eq!(scene.take_requests(), [format!("fail token-of-{run} Cancelled")]);
     let states = scene.environment.run_states().await.unwrap();
-    let end = |state: &mut RunState| state.status = Status::Cancelled;
-    states.change(&reference("network"), &RunId::from_stored(run.as_str()), end).await.unwrap();
+    let end = |state: &mut StoredRun| forge_status(state, Status::Cancelled);
+    states.change_run(&reference("network"), &RunId::from_stored(run.as_str()), end).await.unwrap();
 
     let run = started(&scene).await;
-    let apply = |state: &mut RunState| state.status = Status::Applying;
-    states.change(&reference("network"), &RunId::from_stored(run.as_str()), apply).await.unwrap();
+    let apply = |state: &mut StoredRun| forge_status(state, Status::Applying);
+    states
+        .change_run(&reference("network"), &RunId::from_stored(run.as_str()), apply)
+        .await
+        .unwrap();
     let path = format!("/runs/{run}/cancel");
     assert_eq!(scene.post(ADA, &path, estate()).await.status, 409);
-    assert_eq!(scene.state(&run, "network").await.cancelled_by, None);
+    assert_eq!(scene.state(&run, "network").await.cancelled_by(), None);
 }
 
 #[tokio::test]
@@ -180,10 +187,10 @@ async fn a_plan_is_applied_later_by_somebody_else_than_its_author() {
     let applying = body(&response)["run"].as_str().unwrap().to_owned();
     assert_eq!(scene.take_requests(), [format!("start {applying}")]);
     let state = scene.state(&applying, "network").await;
-    assert_eq!(state.mode, Mode::Apply);
-    assert!(state.plan.is_some());
+    assert_eq!(state.unverified_request().mode, Mode::Apply);
+    assert!(state.progress.plan.is_some());
     let states = scene.environment.run_states().await.unwrap();
-    let recorded = approval::find(&states, &state.estate, &state.run).await.unwrap().unwrap();
+    let recorded = approval::find(&states, &state.estate, &state.id).await.unwrap().unwrap();
     assert_eq!(recorded.principal, Principal::from_stored(GRACE));
 }
 
@@ -245,12 +252,12 @@ async fn a_schedule_looks_at_every_estate_once() {
     assert_eq!(started.len(), 2, "one execution for all of them, each time: {started:?}");
     assert_eq!(started[0], started[1]);
     let state = scene.state(runs[0].as_str(), "network").await;
-    assert_eq!(state.mode, Mode::Drift);
+    assert_eq!(state.unverified_request().mode, Mode::Drift);
     let drift = scene.get(Some(READER), "/estates/network/drift", None).await;
     assert!(body(&drift)["run"].is_null(), "it is still being looked for");
     let states = scene.environment.run_states().await.unwrap();
-    let end = |state: &mut RunState| state.status = Status::Told;
-    states.change(&state.estate, &state.run, end).await.unwrap();
+    let end = |state: &mut StoredRun| forge_status(state, Status::Told);
+    states.change_run(&state.estate, &state.id, end).await.unwrap();
     let drift = scene.get(Some(READER), "/estates/network/drift", None).await;
     assert_eq!(body(&drift)["run"]["status"], "told");
 }
@@ -286,12 +293,12 @@ async fn drift_is_reported_of_the_estates_that_somebody_may_see() {
     let states = scene.environment.run_states().await.unwrap();
     for (run, estate) in runs.iter().zip(["network", "platform", "service"]) {
         let fails = estate == "service";
-        let end = |state: &mut RunState| {
-            state.status = if fails { Status::Failed } else { Status::Told };
-            state.has_changes = !fails;
-            state.code = fails.then(|| "providers".to_owned());
+        let end = |state: &mut StoredRun| {
+            forge_status(state, if fails { Status::Failed } else { Status::Told });
+            state.progress.has_changes = !fails;
+            state.progress.code = fails.then(|| "providers".to_owned());
         };
-        states.change(&reference(estate), run, end).await.unwrap();
+        states.change_run(&reference(estate), run, end).await.unwrap();
     }
     let seen = body(&scene.get(Some(GRACE), "/drift", None).await);
     let estates: Vec<_> = seen["estates"].as_array().unwrap().iter().collect();

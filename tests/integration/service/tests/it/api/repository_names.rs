@@ -21,7 +21,7 @@ async fn a_run_has_the_name_in_the_settings_however_the_host_spells_it() {
         (at_gitlab, "platform", "gitlab.com/acme/platform/infra"),
     ] {
         let state = scene.state(&runs(&response)[0], estate).await;
-        assert_eq!(state.commit().unwrap().repository, name);
+        assert_eq!(state.unverified_request().commit.as_ref().unwrap().repository, name);
     }
 }
 

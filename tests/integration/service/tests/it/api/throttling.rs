@@ -22,6 +22,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use test_environment::{AwsAt, Counter};
+use test_runs::forge_status;
 use test_servers::{Page, Site};
 
 #[derive(Clone, Copy, Debug)]
@@ -82,7 +83,7 @@ impl Https for Gateway {
             Fault::LostUntilTheEnd if is_first => {
                 self.forward(request).await;
                 for run in self.runs(|status| !status.is_final()).await {
-                    self.scene.edit(&run, |state| state.status = Status::Failed).await;
+                    self.scene.edit(&run, |state| forge_status(state, Status::Failed)).await;
                 }
                 Ok(response(504, ""))
             }
@@ -166,8 +167,8 @@ async fn outcome(command: &str, fault: Fault) -> Outcome {
             body["run"] = json!(run);
             body["plan_digest"] = json!(DIGEST);
         }
-        "stop" => scene.edit(&run, |state| state.status = Status::Applying).await,
-        "retry" => scene.edit(&run, |state| state.status = Status::Failed).await,
+        "stop" => scene.edit(&run, |state| forge_status(state, Status::Applying)).await,
+        "retry" => scene.edit(&run, |state| forge_status(state, Status::Failed)).await,
         _ => {}
     }
     let client = gateway.client(user);

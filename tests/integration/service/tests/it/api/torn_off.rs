@@ -9,7 +9,7 @@ use records::testing::{Answer, ObservedStore, Write};
 use records::{CountingStore, RecordStore};
 use run_api::{Api, ApiError, ApiRequest, ApiResponse};
 use run_model::reference::Mode;
-use run_model::state::RunState;
+use run_model::run::StoredRun;
 use run_model::status::Status;
 use run_store::approval;
 use run_store::states::RunStates;
@@ -169,9 +169,9 @@ fn newer() -> ApiRequest {
     delivery_of_push(&"b".repeat(40), &["network/a.tf", "service/b.tf"])
 }
 
-async fn listed(scene: &Scene, estate: &str) -> Vec<RunState> {
+async fn listed(scene: &Scene, estate: &str) -> Vec<StoredRun> {
     let states = scene.environment.run_states().await.unwrap();
-    states.newest(&reference(estate), 100).await.unwrap()
+    states.newest_runs(&reference(estate), 100).await.unwrap()
 }
 
 /// Every stored run, including those that no list shows.
@@ -203,7 +203,7 @@ async fn a_repeated_delivery_does_what_the_first_was_kept_from() {
         assert_eq!(started(&requests), begun.iter().cloned().collect(), "at {events}");
         let network = listed(&scene, "network").await;
         let [new, _older] = &*network else { panic!("at {events}: {network:?}") };
-        assert!(begun.contains(&new.run.to_string()));
+        assert!(begun.contains(&new.id.to_string()));
     })
     .await;
 }
@@ -221,13 +221,13 @@ async fn whoever_looks_at_an_estate_finishes_what_a_delivery_was_kept_from() {
         let network = listed(&scene, "network").await;
         let service = listed(&scene, "service").await;
         let listed_runs: BTreeSet<_> =
-            network.iter().chain(&service).map(|state| state.run.to_string()).collect();
+            network.iter().chain(&service).map(|state| state.id.to_string()).collect();
         assert_eq!(listed_runs, written, "at {events}: a run is in no list");
         let requested: BTreeSet<_> = network
             .iter()
             .chain(&service)
-            .filter(|state| state.status == Status::Requested)
-            .map(|state| state.run.to_string())
+            .filter(|state| state.status() == Status::Requested)
+            .map(|state| state.id.to_string())
             .collect();
         assert!(started(&requests).is_superset(&requested), "at {events}: {requests:?}");
     })
@@ -244,10 +244,10 @@ async fn the_next_delivery_starts_the_runs_that_were_left() {
         for estate in ["network", "service"] {
             let listed = listed(&scene, estate).await;
             let (newest, older) = listed.split_first().unwrap();
-            assert!(next.contains(&newest.run.to_string()), "at {events}");
-            for leftover in older.iter().filter(|older| older.status == Status::Requested) {
+            assert!(next.contains(&newest.id.to_string()), "at {events}");
+            for leftover in older.iter().filter(|older| older.status() == Status::Requested) {
                 assert!(
-                    requests.contains(&format!("start {}", leftover.run)),
+                    requests.contains(&format!("start {}", leftover.id)),
                     "at {events}: {requests:?}"
                 );
             }
@@ -265,7 +265,7 @@ async fn reading_a_run_that_was_left_starts_it() {
     assert!(scene.take_requests().is_empty());
     let leftover = listed(&scene, "network").await.remove(0);
     let look =
-        async || scene.get(Some(ADA), &format!("/runs/{}", leftover.run), Some("network")).await;
+        async || scene.get(Some(ADA), &format!("/runs/{}", leftover.id), Some("network")).await;
     assert_eq!(body(&look().await)["status"], "requested");
     assert!(
         scene.take_requests().is_empty(),
@@ -273,7 +273,7 @@ async fn reading_a_run_that_was_left_starts_it() {
     );
     scene.clock.advance(A_WHILE);
     look().await;
-    assert_eq!(scene.take_requests(), [format!("start {}", leftover.run)]);
+    assert_eq!(scene.take_requests(), [format!("start {}", leftover.id)]);
 }
 
 #[tokio::test]
@@ -312,10 +312,10 @@ async fn a_plan_that_is_to_be_applied_is_approved_before_anybody_begins_it() {
         let started = started(&scene.take_requests());
         let states = scene.environment.run_states().await.unwrap();
         let listed = listed(&scene, "network").await;
-        for state in listed.iter().filter(|state| state.mode == Mode::Apply) {
-            let recorded = approval::find(&states, &state.estate, &state.run).await.unwrap();
+        for state in listed.iter().filter(|state| state.unverified_request().mode == Mode::Apply) {
+            let recorded = approval::find(&states, &state.estate, &state.id).await.unwrap();
             assert_eq!(recorded.unwrap().plan_digest, DIGEST, "at {events}");
-            assert!(started.contains(state.run.as_str()), "at {events}");
+            assert!(started.contains(state.id.as_str()), "at {events}");
         }
     })
     .await;
@@ -342,7 +342,7 @@ async fn the_same_time_again_looks_where_the_first_was_kept_from() {
         // Viewing a run must not start it outside its drift scan.
         scene.clock.advance(A_WHILE);
         for state in listed(&scene, "network").await {
-            scene.get(Some(ADA), &format!("/runs/{}", state.run), Some("network")).await;
+            scene.get(Some(ADA), &format!("/runs/{}", state.id), Some("network")).await;
         }
         assert!(scene.take_requests().is_empty(), "at {events}");
     })
@@ -360,7 +360,7 @@ async fn a_drift_scan_that_never_began_ends_a_day_later() {
     let status = async || {
         scene.get(Some(ADA), "/runs", Some("network")).await;
         let state = listed(&scene, "network").await.remove(0);
-        (state.status, state.code)
+        (state.status(), state.progress.code)
     };
     scene.clock.advance(DAY - 1);
     assert_eq!(status().await, (Status::Requested, None));
@@ -381,7 +381,7 @@ async fn a_run_that_was_stopped_ends_whoever_finishes_it() {
         let request = json!({"estate": "network", "commit": COMMIT, "apply": true});
         let torn_off = writes_states(&scene, 1, &scene.request(ADA, "/runs", request)).await;
         assert!(torn_off.is_none());
-        let run = listed(&scene, "network").await.remove(0).run.to_string();
+        let run = listed(&scene, "network").await.remove(0).id.to_string();
         if waits {
             scene.wait(&run, "network").await;
         }
@@ -390,7 +390,7 @@ async fn a_run_that_was_stopped_ends_whoever_finishes_it() {
         assert_eq!(answers(&scene, events, &cancel).await.is_some(), events == survives_at(waits));
         scene.clock.advance(A_WHILE);
         scene.get(Some(ADA), "/runs", Some("network")).await;
-        assert!(scene.state(&run, "network").await.cancelled_by.is_some());
+        assert!(scene.state(&run, "network").await.cancelled_by().is_some());
         let ends =
             if waits { format!("fail token-of-{run} Cancelled") } else { format!("start {run}") };
         assert!(scene.take_requests().contains(&ends), "{waits}, at {events}");

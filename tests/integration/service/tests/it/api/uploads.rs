@@ -27,7 +27,7 @@ async fn a_bundle_is_kept_for_its_run_and_its_authors_do_not_approve_it() {
 
     let run = begun["run"].as_str().unwrap();
     let state = scene.state(run, "network").await;
-    let RunSource::Bundle(kept) = &state.source else { panic!("{state:?}") };
+    let RunSource::Bundle(kept) = &state.unverified_request().source else { panic!("{state:?}") };
     let stores = scene.environment.stores(&state.estate.0).await.unwrap();
     assert_eq!(artifact::get(&*stores.artifacts, kept).await.unwrap(), "files");
     scene.wait(run, "network").await;

@@ -6,10 +6,11 @@ use hmac::{Hmac, Mac};
 use run_api::{ApiRequest, ApiResponse};
 use run_model::author::Author;
 use run_model::reference::Mode;
-use run_model::state::RunState;
+use run_model::run::StoredRun;
 use run_model::status::Status;
 use serde_json::{Value, json};
 use sha2::Sha256;
+use test_runs::forge_status;
 
 pub(crate) fn signature(secret: &str, body: &str) -> String {
     let mut mac = Hmac::<Sha256>::new_from_slice(secret.as_bytes()).unwrap();
@@ -80,7 +81,10 @@ async fn a_push_starts_a_run_of_each_estate_that_it_touches() {
     assert_eq!(started.len(), 1);
     assert_eq!(scene.take_requests(), [format!("start {}", started[0])]);
     let state = scene.state(&started[0], "network").await;
-    assert_eq!((state.mode, &state.author), (Mode::Deploy, &Author::Login("ada".into())));
+    assert_eq!(
+        (state.unverified_request().mode, &state.unverified_request().author),
+        (Mode::Deploy, &Author::Login("ada".into()))
+    );
     let other = github(&scene, "push", &push(&"b".repeat(40), &["README.md"])).await;
     assert!(runs(&other).is_empty());
     let everything = push(&"c".repeat(40), &["network/a.tf", "service/b.tf"]);
@@ -102,8 +106,11 @@ async fn whoever_wrote_a_commit_of_the_push_is_an_author_of_its_run() {
     ]);
     let run = runs(&github(&scene, "push", &payload).await).remove(0);
     let state = scene.state(&run, "network").await;
-    assert_eq!(state.author, Author::Login("eve".into()));
-    assert_eq!(state.authors, ["ada", "bob@example.com"].map(str::to_owned).into());
+    assert_eq!(state.unverified_request().author, Author::Login("eve".into()));
+    assert_eq!(
+        state.unverified_request().authors,
+        ["ada", "bob@example.com"].map(str::to_owned).into()
+    );
     scene.wait(&run, "network").await;
     let approve = json!({"estate": "network", "plan_digest": DIGEST});
     let path = format!("/runs/{run}/approve");
@@ -126,8 +133,8 @@ async fn a_repeated_or_replayed_delivery_is_the_same_run() {
     // After the run has ended, the state machine is not called again.
     let states = scene.environment.run_states().await.unwrap();
     let state = scene.state(&first[0], "network").await;
-    let end = |state: &mut RunState| state.status = Status::Applied;
-    states.change(&state.estate, &state.run, end).await.unwrap();
+    let end = |state: &mut StoredRun| forge_status(state, Status::Applied);
+    states.change_run(&state.estate, &state.id, end).await.unwrap();
     assert_eq!(runs(&github(&scene, "push", &payload).await), first);
     assert!(scene.take_requests().is_empty());
 }
@@ -182,8 +189,8 @@ async fn pull_requests_plan_only_and_forks_never() {
     let started = runs(&github(&scene, "pull_request", &pull_request("acme/infra")).await);
     assert_eq!(started.len(), 2, "the host does not say which files: both estates of the branch");
     let state = scene.state(&started[0], "network").await;
-    assert_eq!(state.mode, Mode::Plan);
-    assert_eq!(state.commit().unwrap().pull_request, Some(7));
+    assert_eq!(state.unverified_request().mode, Mode::Plan);
+    assert_eq!(state.unverified_request().commit.as_ref().unwrap().pull_request, Some(7));
     scene.take_requests();
     let fork = github(&scene, "pull_request", &pull_request("eve/infra")).await;
     assert!(runs(&fork).is_empty());
@@ -235,7 +242,7 @@ async fn a_push_that_follows_a_commit_supersedes_nothing_before_the_host_is_aske
     scene.wait(&newest, "network").await;
     scene.take_requests();
     let old = deliver("a", "b").await;
-    assert_eq!(scene.state(&newest, "network").await.superseded_by, None);
+    assert_eq!(scene.state(&newest, "network").await.superseded_by(), None);
     assert_eq!(scene.take_requests(), [format!("start {old}"), "reconcile".to_owned()]);
 }
 
@@ -283,8 +290,8 @@ async fn a_merge_group_is_planned_and_never_applied() {
     let started = runs(&github(&scene, "merge_group", &event).await);
     assert_eq!(started.len(), 2);
     let state = scene.state(&started[0], "network").await;
-    assert_eq!(state.mode, Mode::Plan);
-    assert_eq!(&state.commit().unwrap().sha, &"c".repeat(40));
+    assert_eq!(state.unverified_request().mode, Mode::Plan);
+    assert_eq!(&state.unverified_request().commit.as_ref().unwrap().sha, &"c".repeat(40));
     event["action"] = json!("destroyed");
     assert!(runs(&github(&scene, "merge_group", &event).await).is_empty());
 }
@@ -320,7 +327,7 @@ async fn gitlab_likewise() {
     let response = answer(gitlab_delivery("Push Hook", Some(SECRET), &push)).await;
     let [run] = &*runs(&response) else { panic!("{response:?}") };
     let state = scene.state(run, "platform").await;
-    assert_eq!(state.authors, ["grace@example.com".to_owned()].into());
+    assert_eq!(state.unverified_request().authors, ["grace@example.com".to_owned()].into());
     for token in [None, Some(""), Some("other"), Some("it's a secret ")] {
         let response = answer(gitlab_delivery("Push Hook", token, &push)).await;
         assert_eq!(response.status, 401, "{token:?}");
@@ -394,8 +401,9 @@ async fn a_run_shows_the_title_of_its_commit_or_pull_request_as_text() {
 
     let states = scene.environment.run_states().await.unwrap();
     let state = scene.state(&run, "network").await;
-    let forge = |state: &mut RunState| state.order.title = Some("Forged".to_owned().into());
-    states.change(&state.estate, &state.run, forge).await.unwrap();
+    let forge =
+        |state: &mut StoredRun| state.request_copy_mut().title = Some("Forged".to_owned().into());
+    states.change_run(&state.estate, &state.id, forge).await.unwrap();
     assert_eq!(
         body(&scene.get(Some(ADA), &path, Some("network")).await)["title"],
         "<b>Add a queue"

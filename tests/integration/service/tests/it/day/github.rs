@@ -4,7 +4,6 @@ use super::meter::{Meter, Unit};
 use super::repository::Repository;
 use super::size::Size;
 use super::time::Time;
-use crate::reports::fake_host::response;
 use async_trait::async_trait;
 use bytes::Bytes;
 use engine_model::environment::clock::Clock;
@@ -14,6 +13,7 @@ use serde_json::json;
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
+use test_runs::fake_host::response;
 
 /// The assumed time of a request.
 const LATENCY: Duration = Duration::from_millis(250);

@@ -1,13 +1,13 @@
 //! A repository with many pull requests, as GitHub's API and webhooks show it.
 
 use crate::api::webhooks::{delivery, signature};
-use crate::reports::fake_host::response;
 use bytes::Bytes;
 use http::Response;
 use modules::bundle::BundleFiles;
 use run_api::ApiRequest;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
+use test_runs::fake_host::response;
 
 pub(super) const SECRET: &str = "secret";
 

@@ -9,17 +9,19 @@ use run_api::intake::receive;
 use run_control::order::OrderAction;
 use run_control::window::Windows;
 use run_model::reference::{Mode, Outcome};
-use run_model::state::RunState;
+use run_model::run::StoredRun;
 use run_model::status::Status;
 use run_store::states::RunStates;
 use serde_json::Value;
 use state_machine::executions::{ExecutionError, Executions};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
+use test_runs::forge_status;
 use tokio::sync::Notify;
 
-fn targets(check: &RunState) -> Vec<&str> {
+fn targets(check: &StoredRun) -> Vec<&str> {
     check
+        .unverified_request()
         .options
         .targets
         .iter()
@@ -49,7 +51,7 @@ async fn a_burst_of_a_thousand_events_causes_at_most_five_checks() {
         }
         assert!(checks.len() <= 5, "{resources} resources in {seconds} s: {}", checks.len());
         let last = checks.last().unwrap();
-        assert!(last.requested > last_event);
+        assert!(last.unverified_request().requested > last_event);
         assert_eq!(targets(last), if resources == 1 { vec!["g0"] } else { vec![] });
     }
 }
@@ -62,8 +64,8 @@ async fn a_check_starts_after_ten_seconds_and_a_repeated_event_starts_no_other()
     fixture.send(&events[1..]).await;
     fixture.send(&events).await;
     let check = fixture.next_check().await.unwrap();
-    assert_eq!(check.mode, Mode::Drift);
-    assert_eq!(check.requested - sent, 10);
+    assert_eq!(check.unverified_request().mode, Mode::Drift);
+    assert_eq!(check.unverified_request().requested - sent, 10);
     assert_eq!(targets(&check), ["g1", "g2"]);
     fixture.finds(&check, &[]).await;
     fixture.send(&[events[0]["detail"].clone(), events[1].clone()]).await;
@@ -78,7 +80,11 @@ async fn the_next_check_waits_for_the_previous_one_and_for_its_reads() {
     fixture.finds(&full_check, &[]).await;
     fixture.send(&[fixture.opened_port(1)]).await;
     let slow = fixture.next_check().await.unwrap();
-    assert_eq!(slow.requested - full_check.requested, 120, "600 reads take two minutes");
+    assert_eq!(
+        slow.unverified_request().requested - full_check.unverified_request().requested,
+        120,
+        "600 reads take two minutes"
+    );
 
     fixture.send(&[fixture.opened_port(2)]).await;
     assert_eq!(fixture.next_check().await, None);
@@ -91,8 +97,8 @@ async fn no_check_starts_during_an_apply_and_one_that_overlapped_an_apply_is_rep
     let fixture = Fixture::new(&[group(1)]).await;
     let apply = fixture.begin("network", Mode::Deploy).await;
     fixture.order(OrderAction::Check, &apply).await;
-    let applying = |state: &mut RunState| state.status = Status::Applying;
-    fixture.states.change(&apply.estate, &apply.run, applying).await.unwrap();
+    let applying = |state: &mut StoredRun| forge_status(state, Status::Applying);
+    fixture.states.change_run(&apply.estate, &apply.run, applying).await.unwrap();
     fixture.send(&[fixture.opened_port(1)]).await;
     assert_eq!(fixture.next_check().await, None);
     fixture.end(&apply, Outcome::Failed, None).await;

@@ -4,7 +4,7 @@
 use super::notifications::messages;
 use super::{ALICE, Fixture, group};
 use run_model::reference::{Mode, Outcome};
-use run_model::state::RunState;
+use run_model::run::StoredRun;
 use serde_json::{Value, json};
 use views::findings::{Finding, FindingKind};
 
@@ -32,8 +32,8 @@ impl Fixture {
     }
 }
 
-fn targets(check: &RunState) -> Vec<String> {
-    check.options.targets.iter().cloned().collect()
+fn targets(check: &StoredRun) -> Vec<String> {
+    check.unverified_request().options.targets.iter().cloned().collect()
 }
 
 #[tokio::test]

@@ -20,8 +20,9 @@ use run_control::order::{Coordinator, OrderAction, OrderInvocation};
 use run_control::window::{WindowAnswer, WindowReference, Windows};
 use run_model::author::Author;
 use run_model::reference::{EstateReference, Mode, Outcome, ReportInvocation, RunReference};
+use run_model::run::StoredRun;
 use run_model::source::{Revision, RevisionName, RunSource};
-use run_model::state::{NewRun, RunState};
+use run_model::state::NewRun;
 use run_step::environment::function::FunctionEnvironment;
 use run_store::artifact::put_by_digest;
 use run_store::events::ResourceIndex;
@@ -202,7 +203,7 @@ impl Fixture {
             bundle: None,
             plan: None,
         };
-        self.states.begin(new).await.unwrap().0.reference()
+        self.states.begin_run(self.states.new_origin(&new)).await.unwrap().0.reference()
     }
 
     /// An EventBridge event for a call such as `ec2:CreateTags`, made now.
@@ -235,7 +236,7 @@ impl Fixture {
 
     /// Polls the event-collecting executions that are due, and returns the drift checks that have
     /// started since the last call.
-    async fn poll(&self) -> Vec<RunState> {
+    async fn poll(&self) -> Vec<StoredRun> {
         let deployment = self.scene.environment.deployment().await.unwrap();
         let windows = Windows::new(&self.states, &deployment, &self.machine);
         let open = self.machine.windows.lock().unwrap().clone();
@@ -259,7 +260,7 @@ impl Fixture {
     }
 
     /// Lets time pass until a check starts, or for an hour.
-    async fn next_check(&self) -> Option<RunState> {
+    async fn next_check(&self) -> Option<StoredRun> {
         let end = self.clock.seconds() + 3_500;
         loop {
             let mut started = self.poll().await;
@@ -277,13 +278,13 @@ impl Fixture {
         self.send(&[event]).await;
         let Some(check) = self.next_check().await else { return Vec::new() };
         self.finds(&check, &[]).await;
-        check.options.targets.into_iter().collect()
+        check.unverified_request().options.targets.iter().cloned().collect()
     }
 
     /// Ends a check with these findings, and returns those of the estate.
-    async fn finds(&self, check: &RunState, findings: &[Finding]) -> Vec<Finding> {
+    async fn finds(&self, check: &StoredRun, findings: &[Finding]) -> Vec<Finding> {
         let at = self.clock.seconds();
-        let targets = &check.options.targets;
+        let targets = &check.unverified_request().options.targets;
         let findings =
             Vec::from_iter(findings.iter().map(|finding| Finding { since: at, ..finding.clone() }));
         let scope = (!targets.is_empty()).then_some(targets);
@@ -291,8 +292,8 @@ impl Fixture {
         let stores = self.scene.environment.stores(&check.estate.0).await.unwrap();
         let artifact =
             put_by_digest(&*stores.artifacts, "notes", findings_json.into()).await.unwrap();
-        let planned = |state: &mut RunState| state.findings = Some(artifact.clone());
-        self.states.change(&check.estate, &check.run, planned).await.unwrap();
+        let planned = |state: &mut StoredRun| state.progress.findings = Some(artifact.clone());
+        self.states.change_run(&check.estate, &check.id, planned).await.unwrap();
         self.end(&check.reference(), Outcome::Planned, None).await;
         self.states.findings(&check.estate).await.unwrap()
     }
@@ -300,7 +301,8 @@ impl Fixture {
     async fn end(&self, run: &RunReference, outcome: Outcome, code: Option<&str>) {
         let environment = &self.scene.environment;
         let code = code.map(str::to_owned);
-        let invocation = ReportInvocation { run: run.clone(), outcome, code, task_token: None };
+        let invocation =
+            ReportInvocation { run: run.clone(), outcome, code, task_token: None, machine: None };
         run_control::report::report(environment, invocation, None, async |_| Vec::new())
             .await
             .unwrap();

@@ -11,7 +11,7 @@ use project_settings::secrets::{Secret, SecretError, Secrets};
 use providers::https::{Https, HttpsError};
 use run_control::notify::{Outbox, Report};
 use run_model::reference::Outcome;
-use run_model::state::RunState;
+use run_model::run::StoredRun;
 use serde_json::{Value, json};
 use std::sync::{Arc, Mutex};
 use vcs::host::RepositoryHosts;
@@ -48,7 +48,7 @@ impl Fixture {
 }
 
 /// The messages to the webhook about a run that has ended.
-pub(super) async fn messages(fixture: &Fixture, run: &RunState) -> Vec<Value> {
+pub(super) async fn messages(fixture: &Fixture, run: &StoredRun) -> Vec<Value> {
     let environment = &fixture.scene.environment;
     let endpoint = Arc::new(Endpoint::default());
     let hosts = RepositoryHosts {
@@ -61,7 +61,11 @@ pub(super) async fn messages(fixture: &Fixture, run: &RunState) -> Vec<Value> {
     let outbox = Outbox::open(environment, &hosts).await.unwrap();
     let state = fixture.scene.state(&run.reference()).await;
     for notifier in outbox.recipients(&SdkConfig::builder().build(), &as_run(&state)).await {
-        notifier.unwrap().notify(&Report::new(&state, String::new(), None)).await.unwrap();
+        notifier
+            .unwrap()
+            .notify(&Report::from_run(&as_run(&state), String::new(), None))
+            .await
+            .unwrap();
     }
     std::mem::take(&mut endpoint.0.lock().unwrap())
 }

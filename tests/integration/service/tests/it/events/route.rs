@@ -84,7 +84,7 @@ async fn checks_of_events_crowd_out_neither_scheduled_checks_nor_other_runs() {
         fixture.targets_of(fixture.opened_port(1)).await;
     }
     assert_eq!((get("GET /drift").await, get("GET /estates/network/drift").await), before);
-    assert_eq!(fixture.states.newest(&scheduled.estate, 50).await.unwrap().len(), 2);
+    assert_eq!(fixture.states.newest_runs(&scheduled.estate, 50).await.unwrap().len(), 2);
     let runs = get("GET /runs").await;
     let authors =
         runs["runs"].as_array().unwrap().iter().map(|run| run["author"].as_str().unwrap());
@@ -112,9 +112,9 @@ async fn a_principal_named_cloudtrail_starts_ordinary_checks() {
     fixture.request("cloudtrail", "POST /estates/network/drift", String::new()).await;
     let check = fixture.next_check().await.unwrap();
     fixture.finds(&check, &[]).await;
-    assert_eq!(fixture.states.newest(&check.estate, 1).await.unwrap()[0].run, check.run);
+    assert_eq!(fixture.states.newest_runs(&check.estate, 1).await.unwrap()[0].id, check.id);
     let get = async |route| fixture.request("ci", route, String::new()).await.1;
-    assert_eq!(get("GET /estates/network/drift").await["run"]["run"], json!(check.run));
+    assert_eq!(get("GET /estates/network/drift").await["run"]["run"], json!(check.id));
 
     fixture.targets_of(fixture.opened_port(1)).await;
     let runs = get("GET /runs").await;

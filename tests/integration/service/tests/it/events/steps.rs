@@ -31,11 +31,7 @@ impl Fixture {
         let scene = &fixture.scene;
         let run = success(scene.fetch(&scene.begin("apply", Mode::Deploy).await, FILES).await);
         let run = success(scene.plan(&run).await);
-        let invocation = run_model::reference::Invocation { run: run.clone() };
-        let deadline = engine_model::environment::stop::Deadline::at(
-            jiff::Timestamp::from_second(1_000_600).unwrap(),
-        );
-        success(run_worker::apply::apply(&scene.environment, invocation, deadline).await.unwrap());
+        success(scene.apply(&run).await);
         fixture.end(&run, Outcome::Applied, None).await;
         fixture
     }

@@ -1,7 +1,7 @@
 //! Permissions that a repository's credentials lack, as `plumb doctor` reports them.
 
-use super::fake_host::response;
-use super::rig::{GITLAB, rig};
+use super::rig::rig;
+use crate::reports::hosts::served_by;
 use async_trait::async_trait;
 use aws_lc_rs::encoding::AsDer;
 use aws_lc_rs::rsa::{KeyPair, KeySize};
@@ -13,13 +13,15 @@ use run_model::host_error::HostErrorKind;
 use serde_json::json;
 use std::sync::{Arc, LazyLock};
 use test_environment::SetClock;
+use test_runs::fake_host::{GITLAB, response};
 use vcs::host::AccessGap;
 use vcs::repository::RefKind;
 
 #[tokio::test]
 async fn a_developer_cannot_set_statuses_on_a_branch_that_only_maintainers_merge_to() {
     let rig = rig(GITLAB).await;
-    let host = rig.host.hosts(&rig.scene.environment).await.for_repository(GITLAB).await.unwrap();
+    let host =
+        served_by(&rig.host, &rig.scene.environment).await.for_repository(GITLAB).await.unwrap();
     for (level, developers_can_merge, has_gap) in
         [(30, false, true), (30, true, false), (40, false, false)]
     {
@@ -50,7 +52,7 @@ impl Secrets for AppKey {
 async fn an_app_that_delivers_pushes_needs_the_other_events_too() {
     let rig = rig(GITLAB).await;
     let name = "github.com/acme/infra";
-    let mut hosts = rig.host.hosts(&rig.scene.environment).await;
+    let mut hosts = served_by(&rig.host, &rig.scene.environment).await;
     let settings = format!("[repositories.'{name}']\napp = {{ id = 1, private_key = 'key' }}");
     hosts.deployment = Deployment::parse(&settings).unwrap().into();
     hosts.secrets = Arc::new(AppKey);
@@ -66,7 +68,7 @@ async fn an_app_that_delivers_pushes_needs_the_other_events_too() {
 async fn the_token_of_an_app_is_reused_until_it_is_old_or_refused() {
     let rig = rig(GITLAB).await;
     let name = "github.com/acme/infra";
-    let mut hosts = rig.host.hosts(&rig.scene.environment).await;
+    let mut hosts = served_by(&rig.host, &rig.scene.environment).await;
     let settings = format!("[repositories.'{name}']\napp = {{ id = 1, private_key = 'key' }}");
     hosts.deployment = Deployment::parse(&settings).unwrap().into();
     hosts.secrets = Arc::new(AppKey);

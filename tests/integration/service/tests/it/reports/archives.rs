@@ -1,7 +1,7 @@
 //! Archives that lack files of their commit, and the download that all estates share.
 
-use super::fake_host::response;
-use super::rig::{FILES, GITHUB, GITLAB, PROJECT, Rig, rig, sha};
+use super::rig::{FILES, PROJECT, Rig, rig};
+use crate::reports::hosts::served_by;
 use crate::steps::success;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -12,6 +12,7 @@ use run_model::deployment::Deployment;
 use run_model::reference::{Answer, Mode, Outcome, RunReference};
 use run_store::artifact;
 use serde_json::{Value, json};
+use test_runs::fake_host::{GITHUB, GITLAB, response, sha};
 use vcs::clones::Clones;
 use vcs::repository::{Comparison, Repositories};
 
@@ -208,7 +209,7 @@ async fn a_local_clone_lists_and_serves_what_git_archive_omits() {
     let rig = rig(GITHUB).await;
     let settings = format!("[repositories.'{GITHUB}']\napi = 'file://{}'", folder.path().display());
     let deployment = Deployment::parse(&settings).unwrap();
-    let hosts = rig.host.hosts(&rig.scene.environment).await;
+    let hosts = served_by(&rig.host, &rig.scene.environment).await;
     let clones = Clones { deployment: &deployment, environment, hosts: &hosts };
     let clone = clones.open(GITHUB).await.unwrap();
     let archive = clone.archive(&second, 1 << 20).await.unwrap();

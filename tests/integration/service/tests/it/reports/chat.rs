@@ -1,7 +1,6 @@
 //! Slack and Teams: which channel gets which event, in which form, and what happens if it refuses.
 
-use super::fake_host::response;
-use super::rig::{GITHUB, Rig, rig_with};
+use super::rig::{Rig, rig_with};
 use crate::as_run;
 use aws_config::SdkConfig;
 use engine_model::environment::clock::{Clock, moment};
@@ -9,11 +8,13 @@ use run_control::notify::{Delivery, NotifyError, Report};
 use run_model::author::Author;
 use run_model::deployment::Deployment;
 use run_model::reference::{Mode, Outcome, ReportInvocation};
-use run_model::state::RunState;
+use run_model::run::StoredRun;
 use run_model::status::Status;
 use run_model::trigger::DriftTrigger;
 use run_store::artifact::put_by_digest;
 use serde_json::{Value, json};
+use test_runs::fake_host::{GITHUB, response};
+use test_runs::forge_status;
 use views::findings::{Attribution, Finding, FindingKind};
 use views::run_report::DiffRow;
 
@@ -46,9 +47,10 @@ impl Rig {
     ) -> (Vec<NotifyError>, Option<Delivery>) {
         let run = self.begin(estate, mode, self.commit('a', None), None).await;
         let mut state = self.scene.state(&run).await;
-        state.status = status;
-        state.author = Author::Login(author.to_owned());
-        let report = Report::new(&state, "canary-text".into(), Some("https://api.example"));
+        forge_status(&mut state, status);
+        state.request_copy_mut().author = Author::Login(author.to_owned());
+        let report =
+            Report::from_run(&as_run(&state), "canary-text".into(), Some("https://api.example"));
         let outbox = self.outbox().await;
         let mut failures = Vec::new();
         self.host.json("/pulls", &json!([]));
@@ -66,14 +68,19 @@ impl Rig {
         let check = json!({"at": self.clock.seconds(), "findings": findings}).to_string();
         let stores = environment.stores(&run.estate.0).await.unwrap();
         let check = put_by_digest(&*stores.artifacts, "notes", check.into()).await.unwrap();
-        let planned = |state: &mut RunState| state.findings = Some(check.clone());
+        let planned = |state: &mut StoredRun| state.progress.findings = Some(check.clone());
         let states = environment.run_states().await.unwrap();
-        states.change(&run.estate, &run.run, planned).await.unwrap();
+        states.change_run(&run.estate, &run.run, planned).await.unwrap();
         let outbox = self.outbox().await;
         let sdk = SdkConfig::builder().build();
         let recipients = async |state| outbox.recipients(&sdk, &state).await;
-        let invocation =
-            ReportInvocation { run, outcome: Outcome::Planned, code: None, task_token: None };
+        let invocation = ReportInvocation {
+            run,
+            outcome: Outcome::Planned,
+            code: None,
+            task_token: None,
+            machine: None,
+        };
         assert!(
             run_control::report::report(environment, invocation, None, recipients)
                 .await
@@ -142,10 +149,10 @@ async fn an_automatic_revert_is_announced_as_such_and_sets_no_commit_status() {
     let run = rig.begin("service", Mode::Deploy, rig.commit('a', None), None).await;
     let mut state = rig.scene.state(&run).await;
     let cause = json!({"reason": "drift", "estate": "service", "run": "r1", "rollout": "r1"});
-    state.status = Status::Applied;
-    state.order.cause = serde_json::from_value(cause).unwrap();
-    state.order.trigger = Some(DriftTrigger::AutoRevert);
-    let report = Report::new(&state, String::new(), None);
+    forge_status(&mut state, Status::Applied);
+    state.request_copy_mut().cause = serde_json::from_value(cause).unwrap();
+    state.request_copy_mut().trigger = Some(DriftTrigger::AutoRevert);
+    let report = Report::from_run(&as_run(&state), String::new(), None);
     for notifier in
         rig.outbox().await.recipients(&SdkConfig::builder().build(), &as_run(&state)).await
     {
@@ -172,16 +179,20 @@ async fn an_operation_is_announced_under_its_own_name_and_not_under_its_commits_
     ] {
         let run = rig.begin("service", Mode::Deploy, rig.commit('a', None), None).await;
         let mut state = rig.scene.state(&run).await;
-        state.status = Status::Failed;
-        state.author = Author::Login("ada".into());
-        state.order.rollback = rollback;
-        state.options = serde_json::from_value(options).unwrap();
-        state.order.title = Some("Add a queue".to_owned().into());
+        forge_status(&mut state, Status::Failed);
+        state.request_copy_mut().author = Author::Login("ada".into());
+        state.request_copy_mut().rollback = rollback;
+        state.request_copy_mut().options = serde_json::from_value(options).unwrap();
+        state.request_copy_mut().title = Some("Add a queue".to_owned().into());
         rig.host.json("/pulls", &json!([]));
         for notifier in
             rig.outbox().await.recipients(&SdkConfig::builder().build(), &as_run(&state)).await
         {
-            notifier.unwrap().notify(&Report::new(&state, String::new(), None)).await.unwrap();
+            notifier
+                .unwrap()
+                .notify(&Report::from_run(&as_run(&state), String::new(), None))
+                .await
+                .unwrap();
         }
         let message = rig.host.take_chats().remove("everything").unwrap();
         assert_eq!(message["blocks"][0]["text"]["text"], format!("{expected}, by ada"));

@@ -1,6 +1,7 @@
 //! Commits that exceed the limits of a source archive, and commits with submodules.
 
-use super::rig::{FILES, GITHUB, GITLAB, PROJECT, Rig, rig, rig_with_repository, sha};
+use super::rig::{FILES, PROJECT, Rig, rig, rig_with_repository};
+use crate::reports::hosts::served_by;
 use crate::steps::success;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -12,6 +13,7 @@ use run_model::deployment::Deployment;
 use run_model::reference::{Answer, Invocation, Mode, Outcome};
 use run_model::source::Commit;
 use serde_json::{Value, json};
+use test_runs::fake_host::{GITHUB, GITLAB, sha};
 use vcs::clones::Clones;
 
 const MODULES: &str = "github.com/acme/modules";
@@ -347,7 +349,7 @@ async fn a_local_clone_gets_a_submodule_from_the_allowed_clone() {
         let rig = rig_with_repository(GITHUB, &keys, &table).await;
         let commit = Commit { sha: git(&infra, "rev-parse HEAD"), ..rig.commit('a', None) };
         let run = rig.begin("network", Mode::Deploy, commit, None).await;
-        let hosts = rig.host.hosts(&rig.scene.environment).await;
+        let hosts = served_by(&rig.host, &rig.scene.environment).await;
         let deployment = &hosts.deployment;
         let environment = environment.clone();
         let clones = Clones { deployment, environment, hosts: &hosts };

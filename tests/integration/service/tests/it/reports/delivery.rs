@@ -1,8 +1,8 @@
 //! Statuses and comments are retried until they arrive, and stay in the order of their runs.
 
-use super::fake_host::response;
-use super::rig::{GITHUB, GITLAB, Rig, rig};
+use super::rig::{Rig, rig};
 use crate::as_run;
+use crate::reports::hosts::served_by;
 use aws_config::SdkConfig;
 use bytes::Bytes;
 use engine_model::environment::clock::{Clock, moment};
@@ -10,10 +10,16 @@ use http::Response;
 use run_control::notify::{Delivery, Notifier, NotifyError, Outbox, Report};
 use run_model::codes::UNTOUCHED;
 use run_model::reference::{Mode, RunReference};
-use run_model::state::RunState;
+use run_model::source::{Revision, RevisionName, RunSource};
 use run_model::status::Status;
 use run_step::error::StepError;
+use run_store::keys;
 use serde_json::json;
+use test_runs::fake_host::sha;
+use test_runs::fake_host::{GITHUB, GITLAB, response};
+use test_runs::forge_status;
+use vcs::markers::upgrade::estate_marker;
+use vcs::repository::CommitState;
 
 fn secondary_limit(headers: &[(&str, &str)]) -> Response<Bytes> {
     let message =
@@ -24,7 +30,7 @@ fn secondary_limit(headers: &[(&str, &str)]) -> Response<Bytes> {
 impl Rig {
     pub(super) async fn outbox(&self) -> Outbox {
         let environment = &self.scene.environment;
-        Outbox::open(environment, &self.host.hosts(environment).await).await.unwrap()
+        Outbox::open(environment, &served_by(&self.host, environment).await).await.unwrap()
     }
 
     async fn pull_request(&self) -> RunReference {
@@ -37,11 +43,14 @@ impl Rig {
         run: &RunReference,
         status: Status,
     ) -> (Box<dyn Notifier>, Report) {
-        let mut state: RunState = self.scene.state(run).await;
-        state.status = status;
+        let mut state = self.scene.state(run).await;
+        forge_status(&mut state, status);
         let notifier =
             outbox.recipients(&SdkConfig::builder().build(), &as_run(&state)).await.remove(0);
-        (notifier.unwrap(), Report::new(&state, format!("text of {} {status}", run.run), None))
+        (
+            notifier.unwrap(),
+            Report::from_run(&as_run(&state), format!("text of {} {status}", run.run), None),
+        )
     }
 
     /// One invocation of `report`: its failure, and the message that it leaves to the state
@@ -213,4 +222,67 @@ async fn a_preview_replaces_a_status_and_a_comment_of_an_earlier_release() {
     rig.notify(&newer, Status::Told).await;
     assert_eq!(rig.states(), ["failure", "success"]);
     assert!(rig.host.comments()[0].contains(newer.run.as_str()));
+}
+
+#[tokio::test]
+async fn a_requested_plan_leaves_the_status_of_the_push_alone() {
+    let rig = rig(GITHUB).await;
+    let run = rig.begin("network", Mode::Plan, rig.commit('a', None), None).await;
+    let mut state = rig.scene.state(&run).await;
+    forge_status(&mut state, Status::Told);
+    state.request_copy_mut().source = RunSource::Revision(Revision {
+        repository: GITHUB.into(),
+        branch: "main".into(),
+        name: RevisionName::Hash(sha('a')),
+    });
+    let state = state.verify(None);
+    let notifier =
+        rig.outbox().await.recipients(&SdkConfig::builder().build(), &state).await.remove(0);
+    notifier.unwrap().notify(&Report::from_run(&state, String::new(), None)).await.unwrap();
+    assert_eq!(rig.host.statuses()[0]["context"], "plumbline/network/plan");
+    assert_eq!(rig.host.count("api.github.com"), 1);
+}
+
+#[tokio::test]
+async fn a_token_that_may_not_read_pull_requests_reports_a_push_by_its_status() {
+    for (requests_left, is_delivered) in [("4999", true), ("0", false)] {
+        let rig = rig(GITHUB).await;
+        let headers = [("x-ratelimit-remaining", requests_left)];
+        rig.host.page("/pulls", response(403, &headers, &json!({})));
+        let push = rig.push("network", 'a', 'b').await;
+        let (failure, _) = rig.notify(&push, Status::Applied).await;
+        assert_eq!(failure.is_none(), is_delivered, "{failure:?}");
+        assert!(rig.host.count("/pulls") > 0);
+        assert!(!is_delivered || rig.states() == ["success"]);
+    }
+}
+
+#[tokio::test]
+async fn a_stored_message_of_an_earlier_release_keeps_one_comment_for_its_estate() {
+    let marker = estate_marker("network");
+    let text = format!("{marker}\nnew");
+    for (has_comment, only_replaces, comments) in
+        [(false, false, 1), (true, false, 1), (false, true, 0), (true, true, 1)]
+    {
+        let rig = rig(GITHUB).await;
+        if has_comment {
+            rig.host.add_comment(&format!("{marker}\nold"));
+        }
+        let run = json!({
+            "position": {"run": "r1", "requested": 1_000_000, "is_final": true},
+            "update": {
+                "commit": rig.commit('a', Some(7)),
+                "status": {"context": "plumbline/network", "state": CommitState::Success, "description": ""},
+                "comment": {"estate": "network", "marker": marker, "text": text, "only_replaces": only_replaces},
+            },
+        });
+        let message = json!({"destination": GITHUB, "created": 1_000_000, "body": {"run": run}});
+        let states = rig.scene.environment.run_states().await.unwrap();
+        let key = keys::message(&"m1").unwrap();
+        states.create_record(&key, message.to_string().into()).await.unwrap();
+        let delivery = Delivery { id: "m1".into(), at: moment(1_000_000), others: Vec::new() };
+        assert_eq!(rig.deliver(&delivery).await.unwrap(), None);
+        assert_eq!(rig.states(), ["success"]);
+        assert_eq!(rig.host.comments(), vec![text.clone(); comments]);
+    }
 }

@@ -1,11 +1,12 @@
 //! Ranges and files at hosts that cut comparisons short, fail or lag.
 
-use super::fake_host::response;
-use super::rig::{GITHUB, GITLAB, Rig, rig, sha};
+use super::rig::{Rig, rig};
+use crate::reports::hosts::served_by;
 use http::Response;
 use run_model::host_error::HostErrorKind::{self, Absent, Permanent, Transient};
 use serde_json::{Value, json};
 use std::sync::Arc;
+use test_runs::fake_host::{GITHUB, GITLAB, response, sha};
 use vcs::commits::RangeCommit;
 use vcs::host::RepositoryHost;
 use vcs::range::{CommitOrder, CommitRange};
@@ -14,7 +15,7 @@ use vcs::repository::read_file;
 const CHANGED: [&str; 4] = ["app/edited", "new", "old", "script"];
 
 async fn host(rig: &Rig) -> Arc<dyn RepositoryHost> {
-    rig.host.hosts(&rig.scene.environment).await.for_repository(rig.repository).await.unwrap()
+    served_by(&rig.host, &rig.scene.environment).await.for_repository(rig.repository).await.unwrap()
 }
 
 /// The range from `a` to `b`, if their comparison has this status. With 200, it is cut short.

@@ -1,7 +1,7 @@
 //! The decisions that depend on an estate's ledger: which runs a push supersedes, which commit it
 //! is compared with, and rollbacks.
 
-use super::rig::{FILES, GITHUB, Rig, rig, rig_with, sha};
+use super::rig::{FILES, Rig, rig, rig_with};
 use crate::steps::success;
 use async_trait::async_trait;
 use engine_model::environment::identifiers::{Principal, RunId};
@@ -9,14 +9,17 @@ use run_control::order::{Coordinator, OrderAction, OrderAnswer, OrderInvocation}
 use run_model::author::Author;
 use run_model::order::Cause;
 use run_model::reference::{Answer, Mode, Outcome, RunReference};
+use run_model::run::StoredRun;
 use run_model::source::{Revision, RevisionName, RunSource};
-use run_model::state::{NewRun, RunState};
+use run_model::state::NewRun;
 use run_model::status::Status;
 use run_store::approval;
 use run_store::approval::{ApprovalError, Decision};
 use serde_json::{Value, json};
 use state_machine::executions::{ExecutionError, Executions};
 use std::sync::Mutex;
+use test_runs::fake_host::{GITHUB, sha};
+use test_runs::forge_status;
 
 const NETWORK: &[(&str, &str)] = &[("network/main.tf", "network/main.tf")];
 const README: &[(&str, &str)] = &[("README.md", "README.md")];
@@ -43,8 +46,11 @@ impl Rig {
     async fn set(&self, run: &RunReference, status: Status) {
         let states = self.scene.environment.run_states().await.unwrap();
         let token = (status == Status::WaitingForApproval).then(|| "older".to_owned());
-        let set = |state: &mut RunState| (state.status, state.task_token) = (status, token.clone());
-        states.change(&run.estate, &run.run, set).await.unwrap();
+        let set = |state: &mut StoredRun| {
+            forge_status(state, status);
+            state.progress.task_token = token.clone();
+        };
+        states.change_run(&run.estate, &run.run, set).await.unwrap();
     }
 
     /// Returns the response, and the executions that were woken.
@@ -79,7 +85,7 @@ impl Rig {
             plan: None,
         });
         origin.cause = cause;
-        states.begin_with(origin).await.unwrap().0.reference()
+        states.begin_run(origin).await.unwrap().0.reference()
     }
 
     async fn is_skipped(&self, before: char, after: char) -> bool {
@@ -99,7 +105,11 @@ async fn a_newer_push_supersedes_an_unapproved_run_and_waits_for_an_approved_one
         let newer = rig.fetched_push("network", 'a', 'b').await;
         let (answer, woken) = rig.order(OrderAction::Check, &newer).await;
         let is_approved = matches!(status, Approved | Validated | Applying);
-        assert_eq!(rig.scene.state(&older).await.superseded_by.is_none(), is_approved, "{status}");
+        assert_eq!(
+            rig.scene.state(&older).await.superseded_by().is_none(),
+            is_approved,
+            "{status}"
+        );
         assert_eq!(woken == ["older Superseded"], status == WaitingForApproval, "{status}");
         assert_eq!(answer == OrderAnswer::Waiting, is_approved, "{status}");
         if is_approved {
@@ -179,7 +189,7 @@ async fn principals_with_a_login_in_common_are_one_person() {
     let state = rig.scene.state(run.run()).await;
     let states = environment.run_states().await.unwrap();
     let deployment = environment.deployment().await.unwrap();
-    let state = states.verify(state.into()).await.unwrap();
+    let state = states.verify(state).await.unwrap();
     for (name, _) in people {
         let principal = Principal::from_stored(name);
         let checked =

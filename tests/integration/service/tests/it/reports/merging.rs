@@ -1,12 +1,12 @@
 //! A pull request that is behind its branch is planned as merged. The branch is at `b`, the pull
 //! request at `c`, and their merge is `d`.
 
-use super::fake_host::response;
-use super::rig::{FILES, GITHUB, GITLAB, Rig, rig, rig_with, sha};
+use super::rig::{FILES, Rig, rig, rig_with};
 use crate::steps::success;
 use run_control::notify::{Report, comment};
 use run_model::reference::{Mode, Outcome};
 use serde_json::{Value, json};
+use test_runs::fake_host::{GITHUB, GITLAB, response, sha};
 
 const BOTH: &[(&str, &str)] = &[("network/a.tf", "network/a.tf"), ("service/a.tf", "service/a.tf")];
 const MERGED: &str = "planned as merged into main at bbbbbbb";

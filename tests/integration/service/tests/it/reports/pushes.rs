@@ -1,8 +1,7 @@
 //! What `fetch` asks the host about a push: the files that it changed, and its place in the
 //! branch's history.
 
-use super::fake_host::response;
-use super::rig::{FILES, GITHUB, GITLAB, rig, sha};
+use super::rig::{FILES, rig};
 use crate::steps::success;
 use run_model::branch_log::Delivery;
 use run_model::codes::UNTOUCHED;
@@ -11,6 +10,7 @@ use run_store::approval;
 use run_store::ledger::branch::Branch;
 use serde_json::json;
 use std::collections::BTreeSet;
+use test_runs::fake_host::{GITHUB, GITLAB, response, sha};
 
 const NETWORK: &[(&str, &str)] = &[("network/main.tf", "network/main.tf")];
 const README: &[(&str, &str)] = &[("README.md", "README.md")];
@@ -31,7 +31,7 @@ async fn a_file_that_is_moved_out_of_an_estate_affects_it_and_the_push_is_compar
         success(rig.fetch(&rig.push("network", 'a', 'b').await).await.unwrap());
         let service = rig.push("service", 'a', 'b').await;
         assert!(matches!(rig.fetch(&service).await.unwrap(), Answer::NothingToDo { .. }));
-        assert_eq!(rig.scene.state(&service).await.code.as_deref(), Some(UNTOUCHED));
+        assert_eq!(rig.scene.state(&service).await.progress.code.as_deref(), Some(UNTOUCHED));
         assert_eq!(rig.host.count("compare"), 2, "once in each direction");
     }
 }
@@ -71,8 +71,8 @@ async fn a_newer_push_supersedes_an_older_run_only_of_the_estates_that_it_affect
             let newer = rig.push(estate, 'b', 'c').await;
             rig.fetch(&newer).await.unwrap();
             assert_eq!(
-                rig.scene.state(&older).await.superseded_by,
-                superseded.then_some(newer.run)
+                rig.scene.state(&older).await.superseded_by(),
+                superseded.then_some(&newer.run)
             );
         }
     }
@@ -87,7 +87,7 @@ async fn a_redelivered_old_push_supersedes_nothing() {
         let newest = rig.fetched_push("network", 'd', 'e').await;
         let old = rig.push("network", 'a', 'b').await;
         assert!(is_superseded(&rig.fetch(&old).await.unwrap()));
-        assert_eq!(rig.scene.state(&newest).await.superseded_by, None);
+        assert_eq!(rig.scene.state(&newest).await.superseded_by(), None);
     }
 }
 
@@ -99,10 +99,10 @@ async fn a_reset_supersedes_what_it_removes_and_a_removed_commit_is_not_applied(
     rig.follows('b', 'd', NETWORK);
     let removed = rig.fetched_push("network", 'b', 'c').await;
     let reset = rig.fetched_push("network", 'd', 'b').await;
-    assert_eq!(rig.scene.state(&removed).await.superseded_by, Some(reset.run.clone()));
+    assert_eq!(rig.scene.state(&removed).await.superseded_by(), Some(&reset.run));
     let late = rig.push("network", 'c', 'd').await;
     assert!(is_superseded(&rig.fetch(&late).await.unwrap()));
-    assert_eq!(rig.scene.state(&reset).await.superseded_by, None);
+    assert_eq!(rig.scene.state(&reset).await.superseded_by(), None);
 }
 
 #[tokio::test]
@@ -139,7 +139,10 @@ async fn the_subject_of_a_commit_is_read_once_if_no_delivery_has_named_it() {
         rig.host.json(&commit, &json!({"message": "Add a queue\n\nIt is needed."}));
         for estate in ["network", "service"] {
             let run = rig.fetched_push(estate, '0', 'a').await;
-            assert_eq!(rig.scene.state(&run).await.order.title.unwrap().as_str(), "Add a queue");
+            assert_eq!(
+                rig.scene.state(&run).await.unverified_request().title.as_ref().unwrap().as_str(),
+                "Add a queue"
+            );
         }
         assert_eq!(rig.host.count(&commit), 1);
     }

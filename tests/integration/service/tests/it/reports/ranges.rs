@@ -1,16 +1,17 @@
 //! Comparisons of two commits at hosts that fail.
 
-use super::fake_host::response;
-use super::rig::{GITHUB, GITLAB, Rig, rig, sha};
+use super::rig::{Rig, rig};
+use crate::reports::hosts::served_by;
 use run_model::host_error::HostError;
 use run_model::reference::Mode;
 use serde_json::{Value, json};
 use std::sync::Arc;
+use test_runs::fake_host::{GITHUB, GITLAB, response, sha};
 use vcs::host::RepositoryHost;
 use vcs::range::{CommitOrder, CommitRange};
 
 async fn host(rig: &Rig) -> Arc<dyn RepositoryHost> {
-    rig.host.hosts(&rig.scene.environment).await.retrying(rig.repository, 10).await.unwrap()
+    served_by(&rig.host, &rig.scene.environment).await.retrying(rig.repository, 10).await.unwrap()
 }
 
 async fn range(rig: &Rig, base: char, head: char) -> Result<CommitRange, HostError> {

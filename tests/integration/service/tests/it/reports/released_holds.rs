@@ -2,7 +2,8 @@
 //! renamed to `network`, and their commits to one repeated digit. The head of the branch is `b` for
 //! 5fbe3a42, and `d` for a992cdf4.
 
-use super::rig::{FILES, GITHUB, Rig, rig_with, rig_with_repository, sha};
+use super::rig::{FILES, Rig, rig_with, rig_with_repository};
+use crate::reports::hosts::served_by;
 use crate::steps::success;
 use async_trait::async_trait;
 use records::Key;
@@ -11,6 +12,7 @@ use run_model::reference::{Outcome, RunReference};
 use run_store::approval;
 use serde_json::{Value, json};
 use state_machine::executions::{ExecutionError, Executions};
+use test_runs::fake_host::{GITHUB, sha};
 
 /// Each story of a992cdf4, the kind of its hold, and the authors of its unapplied commits.
 const STORIES: &[(&str, Option<&str>, &[&str])] = &[
@@ -72,7 +74,7 @@ async fn upgraded(story: &str) -> Rig {
 pub(super) async fn check_branch(rig: &Rig, story: &'static str) {
     let environment = &rig.scene.environment;
     let executions = NoExecutions(story);
-    let hosts = rig.host.hosts(environment).await;
+    let hosts = served_by(&rig.host, environment).await;
     let coordinator = Coordinator::open(environment, &executions).await.unwrap();
     let coordinator = coordinator.with_repositories(&hosts);
     let invocation = json!({"reconcile": {"id": "check", "branch": null}, "machine": ""});

@@ -2,7 +2,7 @@
 //! to one repeated digit, and the head of the branch is `d`. `network` comes before `service`.
 
 use super::released_holds::{NoExecutions, check_branch, restore};
-use super::rig::{GITHUB, Rig, rig_with_repository, sha};
+use super::rig::{Rig, rig_with_repository};
 use engine_model::environment::identifiers::RunId;
 use run_control::order::objections::{Plan, recheck};
 use run_control::order::{Coordinator, OrderAnswer};
@@ -10,6 +10,7 @@ use run_model::codes::BLOCKED;
 use run_model::hold::{EarlierProblem, HoldReason, HoldReasons, Problem, Push};
 use run_model::reference::{EstateReference, Outcome, RunReference};
 use serde_json::Value;
+use test_runs::fake_host::{GITHUB, sha};
 
 const FIXTURE: &str = include_str!("order-50ae709e.json");
 const STAGES: &str = "[[stages]]\nname = 'staging'\nestates = ['network']\n\

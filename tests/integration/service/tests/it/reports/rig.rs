@@ -1,6 +1,6 @@
 //! A deployment on a directory whose repository is at a [`FakeHost`].
 
-use super::fake_host::{FakeHost, SkippingClock, response};
+use crate::reports::hosts::{SkippingClock, served_by};
 use crate::steps::{Scene, scene, success};
 use bytes::Bytes;
 use engine_model::environment::identifiers::RunId;
@@ -17,10 +17,8 @@ use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use test_environment::SetClock;
+use test_runs::fake_host::{FakeHost, GITLAB, response, sha};
 
-pub(super) const GITHUB: &str = "github.com/acme/infra";
-/// Only the setting `kind` shows that this is GitLab.
-pub(super) const GITLAB: &str = "git.example.com/acme/infra";
 pub(super) const PROJECT: &str =
     "[estates.network]\ndirectory = 'network'\n[estates.service]\ndirectory = 'service'\n";
 pub(super) const FILES: &[(&str, &str)] =
@@ -31,11 +29,6 @@ pub(super) struct Rig {
     pub(super) host: Arc<FakeHost>,
     pub(super) clock: Arc<SetClock>,
     pub(super) repository: &'static str,
-}
-
-/// A full hash of one repeated digit.
-pub(super) fn sha(digit: char) -> String {
-    digit.to_string().repeat(40)
 }
 
 pub(super) async fn rig(repository: &'static str) -> Rig {
@@ -95,7 +88,7 @@ impl Rig {
             plan: None,
         };
         let states = self.scene.environment.run_states().await.unwrap();
-        states.begin(new).await.unwrap().0.reference()
+        states.begin_run(states.new_origin(&new)).await.unwrap().0.reference()
     }
 
     pub(super) async fn push(&self, estate: &str, before: char, after: char) -> RunReference {
@@ -105,7 +98,7 @@ impl Rig {
     pub(super) async fn fetch(&self, run: &RunReference) -> Result<Answer, StepError> {
         let environment = &self.scene.environment;
         let network = ModuleNetwork { https: self.host.clone(), reach: Reach::Networks };
-        let hosts = self.host.hosts(environment).await;
+        let hosts = served_by(&self.host, environment).await;
         run_control::fetch::fetch(environment, &hosts, &network, Invocation { run: run.clone() })
             .await
     }

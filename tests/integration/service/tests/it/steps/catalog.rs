@@ -105,7 +105,7 @@ impl Estates {
             plan: None,
         };
         let states = self.scene.environment.run_states().await.unwrap();
-        let run = states.begin(new).await.unwrap().0.reference();
+        let run = states.begin_run(states.new_origin(&new)).await.unwrap().0.reference();
         let project = format!("[estates.{estate}]\ndirectory = \"{estate}\"\n");
         let path = format!("{estate}/main.tf");
         let files = [("plumb.toml", project.as_str()), (path.as_str(), main)];

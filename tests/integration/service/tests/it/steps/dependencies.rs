@@ -82,6 +82,6 @@ async fn an_output_is_used_if_any_expression_may_read_it() {
         let run = scene.begin("r1", Mode::Deploy).await;
         let files = [("plumb.toml", &*project), ("network/main.tf", data), (&*path, text)];
         let run = success(scene.fetch(&run, &files).await);
-        assert_eq!(scene.state(&run).await.order.uses, expected, "{text}");
+        assert_eq!(scene.state(&run).await.progress.uses, expected, "{text}");
     }
 }

@@ -112,8 +112,7 @@ async fn a_service_that_does_not_answer_is_asked_again_and_one_that_refuses_ends
         let (scene, aws) = given(entries, "");
         let run = fetched(&scene, "").await;
         aws.put("/", Page::status(503));
-        let error =
-            run_worker::plan::plan(&scene.environment, Invocation { run: run.clone() }).await;
+        let error = scene.try_to_plan(&run).await;
         assert!(error.unwrap_err().is_retryable(), "{entries}");
         aws.put("/", Page { status: 400, ..Page::file(refusal) });
         let (code, text) = failure(&scene, scene.plan(&run).await).await;

@@ -5,7 +5,7 @@ use engine_model::verdict::Stage;
 use modules::bundle::BundleFiles;
 use run_control::notify::{comment, status_line};
 use run_model::reference::{Answer, Mode, Outcome};
-use run_model::state::RunState;
+use run_model::run::StoredRun;
 use run_model::status::Status;
 use test_servers::{Page, Site};
 use views::run_report::{ChangeStanding, Progress};
@@ -22,7 +22,7 @@ async fn a_push_is_fetched_planned_approved_validated_applied_and_told() {
     let waiting = scene.report(&run, Outcome::Waiting, None).await;
     assert_eq!(waiting.status, Status::WaitingForApproval);
     assert!(waiting.text.contains("terraform_data.a"), "{}", waiting.text);
-    assert_eq!(scene.state(&run).await.task_token.as_deref(), Some("token"));
+    assert_eq!(scene.state(&run).await.progress.task_token.as_deref(), Some("token"));
     let details = waiting.details.as_deref().unwrap();
     let plan = details.plan.as_ref().unwrap();
     assert_eq!(plan.counts.create, 2);
@@ -306,9 +306,10 @@ async fn what_a_step_does_not_get_over_is_told_beside_the_plan() {
     scene.render(&run).await;
     scene.approve(&run).await;
     // Leave the state as a step does whose retries have all failed.
-    let hold_up = |state: &mut RunState| state.held_up = state.notes.first().cloned();
+    let hold_up =
+        |state: &mut StoredRun| state.progress.held_up = state.progress.notes.first().cloned();
     let states = scene.environment.run_states().await.unwrap();
-    states.change(&run.estate, &run.run, hold_up).await.unwrap();
+    states.change_run(&run.estate, &run.run, hold_up).await.unwrap();
     let report = scene.report(&run, Outcome::Failed, Some("Unavailable")).await;
     let details = report.details.as_deref().unwrap();
     assert!(details.plan.is_some());

@@ -8,10 +8,10 @@ use jiff::Timestamp;
 use providers::plugin::watchdog::WatchdogCommand;
 use run_control::run_log::run_log;
 use run_model::hold::HoldReason;
+use run_model::run::StoredRun;
 
 use run_model::origin::Origin;
 use run_model::reference::{Answer, Mode, Outcome, RunReference};
-use run_model::state::RunState;
 use run_model::status::Status;
 use run_worker::apply::apply_on;
 use std::pin::Pin;
@@ -147,8 +147,8 @@ async fn lines_and_failures_appear_during_an_apply_masked_and_stay_in_the_log() 
         let log = scene.log_with(&run, "terraform_data.broken: Creation errored after 0s").await;
         let state = scene.state(&run).await;
         scene.release();
-        assert_eq!(state.status, Status::Applying);
-        assert_eq!(state.progress[0].failures.len(), 1);
+        assert_eq!(state.status(), Status::Applying);
+        assert_eq!(state.progress.logs[0].failures.len(), 1);
         assert!(!format!("{state:?}").contains("canary"), "{state:?}");
         log
     });
@@ -288,7 +288,7 @@ async fn a_stop_records_the_call_in_flight_and_starts_no_other() {
 
     // No claim is left, and the next plan has only the rest.
     let next = scene.ready_to_apply("r2", &configuration).await;
-    let changes = scene.state(&next).await.changes.unwrap();
+    let changes = scene.state(&next).await.progress.changes.unwrap();
     assert_eq!(changes.add, 1);
     assert_eq!(changes.destroy, 0);
     success(scene.apply(&next).await);
@@ -355,7 +355,7 @@ async fn a_stop_between_two_invocations_ends_the_paused_transaction() {
     assert!(created < 12 && log.matches(": Creating...").count() == created, "{log}");
     scene.report(&run, Outcome::Failed, Some("stopped")).await;
     let next = scene.ready_to_apply("r2", &configuration).await;
-    let changes = scene.state(&next).await.changes.unwrap();
+    let changes = scene.state(&next).await.progress.changes.unwrap();
     assert_eq!(changes.add + created as u64, 12);
     assert_eq!(changes.destroy, 0);
     success(scene.apply(&next).await);
@@ -405,10 +405,11 @@ async fn forged_progress_neither_follows_the_plan_nor_quotes_its_file() {
         "tail": "No changes.\n",
     }]);
     let before = scene.log(&run).await;
-    let forge =
-        |state: &mut RunState| state.progress = serde_json::from_value(forged.clone()).unwrap();
+    let forge = |state: &mut StoredRun| {
+        state.progress.logs = serde_json::from_value(forged.clone()).unwrap()
+    };
     let states = scene.environment.run_states().await.unwrap();
-    states.change(&run.estate, &run.run, forge).await.unwrap();
+    states.change_run(&run.estate, &run.run, forge).await.unwrap();
     let log = scene.log(&run).await;
     assert!(log.find("No changes.").unwrap() < log.find("will be created").unwrap(), "{log}");
     assert_eq!(log.replace("No changes.\n\n", ""), before);
@@ -428,8 +429,13 @@ async fn the_state_of_a_run_cannot_stop_its_apply() {
     let (scene, _) = live_scene();
     let run = scene.ready_to_apply("r1", &provisioned("a", "", "true")).await;
     let states = scene.environment.run_states().await.unwrap();
-    let forge = |state: &mut RunState| state.stopped_by = Some(Principal::from_stored("grace"));
-    states.change(&run.estate, &run.run, forge).await.unwrap();
+    let forge = |state: &mut StoredRun| {
+        state.request_copy_mut().stopped_by = Some(Principal::from_stored("grace"))
+    };
+    states.change_run(&run.estate, &run.run, forge).await.unwrap();
     success(scene.apply(&run).await);
-    assert_eq!(states.read_verified(&run.estate, &run.run).await.unwrap().stopped_by, None);
+    assert_eq!(
+        states.read_with_rendering(&run.estate, &run.run).await.unwrap().request.stopped_by,
+        None
+    );
 }

@@ -32,6 +32,11 @@ pub(super) fn build(scene: &Scene) -> Runner {
     runner(scene, Compute::CodeBuild { build: "stack:1".into() }, SignedDuration::from_hours(10))
 }
 
+/// An invocation that has time for any plan.
+pub(super) fn unhurried(scene: &Scene) -> Runner {
+    runner(scene, Compute::Lambda, SignedDuration::from_hours(7 * 24))
+}
+
 /// An invocation that has no time left.
 fn expired(scene: &Scene) -> Runner {
     let now = scene.environment.clock.now();
@@ -70,7 +75,7 @@ async fn slow_changes_are_applied_on_the_long_runner_and_the_report_says_so() {
     let answer =
         apply_on(environment, invocation(&run), &lambda(&scene).with_long_runner(LONG)).await;
     assert_eq!(answer.unwrap(), StepAnswer::LongRunner { run: run.clone() });
-    assert_eq!(scene.state(&run).await.status, Status::Validated);
+    assert_eq!(scene.state(&run).await.status(), Status::Validated);
 
     success(stays(apply_on(environment, invocation(&run), &build(&scene)).await.unwrap()));
     let report = scene.report(&run, Outcome::Applied, None).await;
@@ -124,7 +129,7 @@ async fn a_plan_that_runs_out_of_time_moves_to_the_long_runner_or_fails() {
     let answer =
         plan_on(environment, invocation(&run), &expired(&scene).with_long_runner(LONG)).await;
     assert_eq!(answer.unwrap(), StepAnswer::LongRunner { run: run.clone() });
-    assert_eq!(scene.state(&run).await.code, None);
+    assert_eq!(scene.state(&run).await.progress.code, None);
     let answer = stays(plan_on(environment, invocation(&run), &build(&scene)).await.unwrap());
     assert!(matches!(answer, Answer::ApprovalRequired { .. }), "{answer:?}");
 
@@ -142,7 +147,7 @@ async fn after_a_validation_on_the_long_runner_neither_validate_nor_apply_tries_
     let moves = StepAnswer::LongRunner { run: run.clone() };
     assert_eq!(validate_on(environment, invocation(&run), &runner).await.unwrap(), moves);
     assert_eq!(apply_on(environment, invocation(&run), &runner).await.unwrap(), moves);
-    assert_eq!(scene.state(&run).await.status, Status::Validated);
+    assert_eq!(scene.state(&run).await.status(), Status::Validated);
 }
 
 #[tokio::test]

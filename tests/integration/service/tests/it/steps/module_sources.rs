@@ -1,7 +1,6 @@
 //! Module and provider sources that depend on variables, and `required_version`, in a deployment.
 
 use super::{DEPLOYMENT, Hosted, PLUMB, Scene, commit, scene, success};
-use crate::reports::fake_host::{FakeHost, response};
 use engine_model::environment::identifiers::RunId;
 use http::Response;
 use modules::Reach;
@@ -19,6 +18,7 @@ use std::collections::BTreeSet;
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
 use std::sync::Arc;
+use test_runs::fake_host::{FakeHost, response};
 use test_servers::{Page, Site};
 
 /// The report of a fetch that has to fail on the configuration.
@@ -131,7 +131,7 @@ async fn fetch_module(
         plan: None,
     };
     let states = scene.environment.run_states().await.unwrap();
-    let run = states.begin(new).await.unwrap().0.reference();
+    let run = states.begin_run(states.new_origin(&new)).await.unwrap().0.reference();
     let main = format!("module \"m\" {{ source = \"github.com/acme/vpc?ref={reference}\" }}");
     let hosted = Hosted::with(&[("plumb.toml", PLUMB), ("network/main.tf", &main)]);
     let network = ModuleNetwork { https: host.clone(), reach: Reach::Networks };

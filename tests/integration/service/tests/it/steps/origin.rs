@@ -8,8 +8,8 @@ use engine_model::record_format::key::EstateName;
 use engine_model::saved_plan::{PlanSigner, SavedPlan, UnverifiedPlan};
 use run_model::author::Author;
 use run_model::reference::{Answer, EstateReference, Mode, Outcome, PlanReference, RunReference};
+use run_model::run::StoredRun;
 use run_model::source::{Commit, Revision, RevisionName, RunSource};
-use run_model::state::RunState;
 use run_model::status::Status;
 use run_store::approval::{ApprovalError, Decision};
 use run_store::{approval, artifact};
@@ -45,10 +45,10 @@ impl Scene {
     pub(super) async fn change(
         &self,
         run: &RunReference,
-        change: impl Fn(&mut RunState) + Send + Sync,
+        change: impl Fn(&mut StoredRun) + Send + Sync,
     ) {
         let states = self.environment.run_states().await.unwrap();
-        states.change(&run.estate, &run.run, change).await.unwrap();
+        states.change_run(&run.estate, &run.run, change).await.unwrap();
     }
 
     /// The run with a changed copy of its plan, signed with `key`.
@@ -115,8 +115,8 @@ async fn fetch_records_the_commit_its_place_and_the_archive() {
         let elsewhere = Commit { sha: "elsewhere".into(), ..commit() };
         scene
             .change(&run, |state| {
-                state.source = RunSource::Commit(elsewhere.clone());
-                state.resolved = Some(elsewhere.clone());
+                state.request_copy_mut().source = RunSource::Commit(elsewhere.clone());
+                state.request_copy_mut().commit = Some(elsewhere.clone());
             })
             .await;
         let run = success(scene.fetch_from(&hosted, &run).await.unwrap());
@@ -134,7 +134,7 @@ async fn fetch_records_the_commit_its_place_and_the_archive() {
 async fn a_pull_request_cannot_pass_for_a_push() {
     let scene = without_approvals();
     let run = scene.fetched_pull_request("r1", FILES).await;
-    scene.change(&run, |state| state.mode = Mode::Deploy).await;
+    scene.change(&run, |state| state.request_copy_mut().mode = Mode::Deploy).await;
     let as_push = RunReference { mode: Mode::Deploy, ..run };
     assert_fails(&scene.fetch(&as_push, FILES).await, "unauthentic");
     assert_fails(&scene.plan(&as_push).await, "unauthentic");
@@ -201,7 +201,7 @@ async fn a_run_for_an_earlier_plan_applies_that_plan_only() {
         first.plan.unwrap(),
         first_origin.requested,
     );
-    let run = states.begin_with(origin).await.unwrap().0.reference();
+    let run = states.begin_run(origin).await.unwrap().0.reference();
     let other = RunReference { plan: second.plan, ..run.clone() };
     assert_fails(&scene.render(&other).await, "unauthentic");
     assert_fails(&scene.apply(&other).await, "unauthentic");
@@ -237,7 +237,7 @@ async fn an_author_cannot_approve_after_being_removed_from_the_state() {
     let scene = scene(&format!("{DEPLOYMENT}{ada}"));
     let run = scene.planned("r1").await;
     scene.report(&run, Outcome::Waiting, None).await;
-    scene.change(&run, |state| state.author = Author::Schedule).await;
+    scene.change(&run, |state| state.request_copy_mut().author = Author::Schedule).await;
     let states = scene.environment.run_states().await.unwrap();
     let deployment = scene.environment.deployment().await.unwrap();
     let state = states.read_run(&run.estate, &run.run).await.unwrap();

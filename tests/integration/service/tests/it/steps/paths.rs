@@ -122,8 +122,8 @@ async fn a_push_that_creates_the_branch_supersedes_the_runs_of_the_deleted_one()
         bundle: None,
         plan: None,
     };
-    let push = states.begin(new).await.unwrap().0.reference();
+    let push = states.begin_run(states.new_origin(&new)).await.unwrap().0.reference();
     success(scene.fetch_from(&Hosted::with(FILES), &push).await.unwrap());
-    let state = states.read(&older.estate, &older.run).await.unwrap();
-    assert_eq!(state.superseded_by, Some(push.run));
+    let state = states.stored_run(&older.estate, &older.run).await.unwrap();
+    assert_eq!(state.superseded_by(), Some(&push.run));
 }

@@ -149,7 +149,7 @@ async fn a_slow_preview_moves_to_the_long_runner() {
     let build = Compute::CodeBuild { build: "stack:1".into() };
     let response = scene.preview_on(&run, &scene.runner(build.clone())).await;
     scene.render_response(&run, response).await;
-    assert_eq!(scene.state(&run).await.ran_on[0].compute, build);
+    assert_eq!(scene.state(&run).await.progress.ran_on[0].compute, build);
 }
 
 #[tokio::test]

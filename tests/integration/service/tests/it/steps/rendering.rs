@@ -5,10 +5,11 @@ use super::{DEPLOYMENT, FILES, PLUMB, Scene, scene, success};
 use engine_model::saved_plan::HmacKey;
 use run_control::notify::comment;
 use run_model::artifact::ArtifactReference;
-use run_model::counts::ChangeCounts;
+use run_model::counts::PlanCounts;
 use run_model::reference::{Answer, Mode, Outcome, RunReference};
 use run_model::status::Status;
 use run_store::artifact;
+use test_runs::forge_status;
 use views::run_report::{PlanReport, StepReport};
 
 impl Scene {
@@ -31,11 +32,11 @@ async fn a_rewritten_state_changes_neither_the_plan_nor_the_digest_that_is_shown
     let note = scene.stored_note(&run, "No changes.\u{1b}[8m".into()).await;
     scene
         .change(&run, |state| {
-            state.plan = other.clone();
-            state.changes = Some(ChangeCounts::default());
-            state.parts = vec![part.clone()];
-            state.notes = vec![note.clone(), plan.artifact.clone(), note.clone()];
-            state.held_up = Some(note.clone());
+            state.progress.plan = other.clone();
+            state.progress.changes = Some(PlanCounts::default());
+            state.progress.parts = vec![part.clone()];
+            state.progress.notes = vec![note.clone(), plan.artifact.clone(), note.clone()];
+            state.progress.held_up = Some(note.clone());
         })
         .await;
     let report = scene.report(&run, Outcome::Waiting, None).await;
@@ -52,11 +53,11 @@ async fn a_rewritten_state_changes_neither_the_plan_nor_the_digest_that_is_shown
 async fn a_run_has_no_plan_to_approve_until_it_is_rendered() {
     let scene = scene(DEPLOYMENT);
     let run = scene.planned("r1").await;
-    scene.change(&run, |state| state.status = Status::WaitingForApproval).await;
+    scene.change(&run, |state| forge_status(state, Status::WaitingForApproval)).await;
     let states = scene.environment.run_states().await.unwrap();
-    let state = states.read_verified(&run.estate, &run.run).await.unwrap();
-    assert_eq!(state.status, Status::Planned);
-    assert_eq!(state.plan, None);
+    let state = states.read_with_rendering(&run.estate, &run.run).await.unwrap();
+    assert_eq!(state.status(), Status::Planned);
+    assert_eq!(state.progress.plan, None);
 }
 
 #[tokio::test]

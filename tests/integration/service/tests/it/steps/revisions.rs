@@ -61,5 +61,5 @@ async fn a_run_keeps_its_commit_when_the_branch_moves() {
     success(scene.fetch_from(&hosted, &run).await.unwrap());
     hosted.points("ref/heads/main", "commit", "without-an-archive");
     success(scene.fetch_from(&hosted, &run).await.unwrap());
-    assert_eq!(scene.state(&run).await.commit().unwrap().sha, "1a2b");
+    assert_eq!(scene.state(&run).await.unverified_request().commit.as_ref().unwrap().sha, "1a2b");
 }

@@ -7,17 +7,19 @@ use jiff::Timestamp;
 use run_control::notify::{Notifier, NotifyError};
 use run_model::reference::{Answer, Mode, Outcome, ReportInvocation, RunReference};
 use run_model::run::Run;
-use run_model::state::RunState;
+use run_model::run::StoredRun;
+use run_model::run::lifecycle::Event;
 use run_model::status::Status;
 use run_step::error::StepError;
 use run_store::states::RunStates;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
+use test_runs::apply_event;
 
 /// Changes the state as a cancel request does.
-fn stop(state: &mut RunState) {
-    state.cancelled_by = Some(Principal::from_stored("grace"));
+fn stop(state: &mut StoredRun) {
+    apply_event(state, &Event::CancelledBy(Principal::from_stored("grace")));
 }
 
 /// A clock that cancels a run when it is first read.
@@ -35,7 +37,7 @@ impl Clock for StopsMeanwhile {
             let run = self.run.clone();
             let stopping = std::thread::spawn(move || {
                 let runtime = tokio::runtime::Runtime::new().unwrap();
-                runtime.block_on(states.change(&run.estate, &run.run, stop)).unwrap();
+                runtime.block_on(states.change_run(&run.estate, &run.run, stop)).unwrap();
             });
             stopping.join().unwrap();
         }
@@ -72,16 +74,17 @@ async fn nobody_is_asked_to_approve_a_run_that_was_stopped() {
     let run = success(scene.fetch(&run, FILES).await);
     let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
     let states = scene.environment.run_states().await.unwrap();
-    states.change(&run.estate, &run.run, stop).await.unwrap();
+    states.change_run(&run.estate, &run.run, stop).await.unwrap();
     let outcome = Outcome::Waiting;
     let task_token = Some("token".to_owned());
-    let invocation = ReportInvocation { run: run.clone(), outcome, code: None, task_token };
+    let invocation =
+        ReportInvocation { run: run.clone(), outcome, code: None, task_token, machine: None };
     let notifiers = async |_state: Run| Vec::<Result<Box<dyn Notifier>, NotifyError>>::new();
     let response =
         run_control::report::report(&scene.environment, invocation, None, notifiers).await;
     let error = response.unwrap_err();
     assert!(matches!(error, StepError::Cancelled { .. }), "{error}");
-    assert_eq!(scene.state(&run).await.task_token, None);
+    assert_eq!(scene.state(&run).await.progress.task_token, None);
     let report = scene.report(&run, Outcome::Cancelled, None).await;
     assert_eq!(report.status, Status::Cancelled);
 }
@@ -92,7 +95,7 @@ async fn a_run_that_was_stopped_begins_nothing_more() {
     let run = scene.begin("r1", Mode::Deploy).await;
     let run = success(scene.fetch(&run, FILES).await);
     let states = scene.environment.run_states().await.unwrap();
-    states.change(&run.estate, &run.run, stop).await.unwrap();
+    states.change_run(&run.estate, &run.run, stop).await.unwrap();
     let Answer::Failed { code, run } = scene.plan(&run).await else { panic!("it goes on") };
     let report = scene.report(&run, Outcome::Failed, Some(&code)).await;
     assert_eq!(report.status, Status::Cancelled);

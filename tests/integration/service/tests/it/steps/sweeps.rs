@@ -5,10 +5,11 @@ use async_trait::async_trait;
 use engine_model::environment::identifiers::RunId;
 use run_control::notify::{Notifier, NotifyError, Report, SweepReport};
 use run_model::reference::{Answer, Mode, Outcome, RunReference};
-use run_model::state::RunState;
+use run_model::run::StoredRun;
 use run_model::status::Status;
 use run_model::sweep::{SweepAnswer, SweepEnd, SweepInvocation, SweepReference};
 use std::sync::{Arc, Mutex};
+use test_runs::forge_status;
 
 /// A notifier that records only the reports of drift scans.
 struct SweepListener(Arc<Mutex<Vec<SweepReport>>>);
@@ -38,8 +39,11 @@ async fn a_sweep_is_told_once_and_ends_what_did_not_come_to_its_end() {
     scene.report(&run, Outcome::Failed, Some(&code)).await;
     let drifted = scene.begin("r3", Mode::Drift).await;
     let states = scene.environment.run_states().await.unwrap();
-    let differs = |state: &mut RunState| (state.has_changes, state.status) = (true, Status::Told);
-    states.change(&drifted.estate, &drifted.run, differs).await.unwrap();
+    let differs = |state: &mut StoredRun| {
+        state.progress.has_changes = true;
+        forge_status(state, Status::Told);
+    };
+    states.change_run(&drifted.estate, &drifted.run, differs).await.unwrap();
     // An aborted execution has left its run unfinished.
     let unfinished = scene.begin("r4", Mode::Drift).await;
     let absent = RunReference { run: RunId::from_stored("r5"), ..unfinished.clone() };
@@ -78,7 +82,7 @@ async fn a_sweep_is_told_once_and_ends_what_did_not_come_to_its_end() {
     assert_eq!(of("r5").unwrap().look.code.as_deref(), Some("absent"));
     let link = of("r2").unwrap().look.link.clone().unwrap();
     assert_eq!(link, "https://api.example/runs/r2?estate=network");
-    assert_eq!(scene.state(&unfinished).await.status, Status::Failed);
+    assert_eq!(scene.state(&unfinished).await.status(), Status::Failed);
 }
 
 #[tokio::test]

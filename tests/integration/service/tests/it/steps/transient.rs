@@ -4,7 +4,7 @@ use super::{DEPLOYMENT, FILES, scene, success};
 use backends::StoreEnvironment;
 use providers::install::{Locks, Platform, ProviderLock};
 use records::s3::{S3Artifacts, S3Connection, S3Settings};
-use run_model::reference::{Answer, Invocation, Mode};
+use run_model::reference::{Answer, Mode};
 use run_step::environment::function::FunctionEnvironmentError;
 use run_step::environment::provider_mirror;
 use run_step::environment::provider_mirror::{PackageFolder, UnpackedChecksums, package_key};
@@ -36,17 +36,14 @@ async fn a_step_is_retried_if_kms_fails_but_not_if_it_denies() {
     ];
     for (status, code) in faults {
         kms.put("/", kms_error(status, code));
-        let planned =
-            run_worker::plan::plan(&scene.environment, Invocation { run: run.clone() }).await;
+        let planned = scene.try_to_plan(&run).await;
         assert!(planned.is_err_and(|error| error.is_retryable()), "{code}");
     }
     kms.put("/", Page::json(json!({"Mac": "bWFj", "KeyId": "alias/plans"}).to_string()));
     let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
     for (status, code) in faults {
         kms.put("/", kms_error(status, code));
-        let validated =
-            run_worker::validate::validate(&scene.environment, Invocation { run: run.clone() })
-                .await;
+        let validated = scene.try_to_validate(&run).await;
         assert!(validated.is_err_and(|error| error.is_retryable()), "{code}");
     }
     kms.put("/", kms_error(400, "AccessDeniedException"));

@@ -40,7 +40,7 @@ impl Scene {
             plan: None,
         });
         origin.options = stage.options();
-        let run = states.begin_with(origin).await.unwrap().0.reference();
+        let run = states.begin_run(origin).await.unwrap().0.reference();
         self.plan(&success(self.fetch(&run, &[]).await)).await
     }
 

@@ -4,7 +4,7 @@ use super::comment;
 use crate::api::webhooks::{delivery, gitlab_delivery, pull_request, runs, signature};
 use crate::api::{ADA, DEPLOYMENT, DIGEST, GRACE, SECRET, Scene, Vault, reference, scene};
 use crate::as_run;
-use crate::reports::fake_host::FakeHost;
+use crate::reports::hosts::served_by;
 use async_trait::async_trait;
 use aws_config::SdkConfig;
 use engine_model::environment::clock::{Clock, moment};
@@ -13,7 +13,7 @@ use records::{Key, PutMode};
 use run_api::{Api, ApiRequest, ApiResponse};
 use run_control::notify::{DeliveryInvocation, Outbox, Report};
 use run_model::artifact::digest;
-use run_model::state::RunState;
+use run_model::run::StoredRun;
 use run_store::approval;
 use run_store::approval::Approval;
 use run_store::stores::DeploymentStores;
@@ -22,6 +22,7 @@ use state_machine::executions::{ExecutionError, Executions};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use test_environment::Nowhere;
+use test_runs::fake_host::FakeHost;
 
 /// A deployment whose repositories have tokens, with a state machine that only delivers replies.
 struct Team {
@@ -93,7 +94,7 @@ fn gitlab_project() -> Value {
 impl Team {
     async fn outbox(&self) -> Outbox {
         let environment = &self.scene.environment;
-        Outbox::open(environment, &self.host.hosts(environment).await).await.unwrap()
+        Outbox::open(environment, &served_by(&self.host, environment).await).await.unwrap()
     }
 
     /// Sends a webhook request. Returns the response, and the comments that were posted in reply.
@@ -103,7 +104,7 @@ impl Team {
         let response = api.handle(request).await.unwrap();
         let inputs = std::mem::take(&mut *self.inputs.lock().unwrap());
         for input in inputs {
-            if let Ok(DeliveryInvocation { delivery }) = serde_json::from_value(input) {
+            if let Ok(DeliveryInvocation { delivery, .. }) = serde_json::from_value(input) {
                 assert!(self.outbox().await.deliver(&delivery).await.unwrap().is_none());
             }
         }
@@ -132,7 +133,7 @@ impl Team {
         recipients[0]
             .as_ref()
             .unwrap()
-            .notify(&Report::new(&state, String::new(), None))
+            .notify(&Report::from_run(&as_run(&state), String::new(), None))
             .await
             .unwrap();
     }
@@ -274,10 +275,11 @@ async fn approve_does_not_reach_a_run_that_a_person_has_submitted() {
     let run = started["run"].as_str().unwrap();
     let commit =
         json!({"repository": "github.com/acme/infra", "sha": "a".repeat(40), "branch": "main"});
-    let resolve =
-        |state: &mut RunState| state.resolved = serde_json::from_value(commit.clone()).unwrap();
+    let resolve = |state: &mut StoredRun| {
+        state.request_copy_mut().commit = serde_json::from_value(commit.clone()).unwrap()
+    };
     let states = team.scene.environment.run_states().await.unwrap();
-    states.change(&reference("network"), &RunId::from_stored(run), resolve).await.unwrap();
+    states.change_run(&reference("network"), &RunId::from_stored(run), resolve).await.unwrap();
     team.present(run, "network").await;
     let reply = team.reply("grace", "plumb approve", "closed").await;
     assert!(reply.contains("did not start its run"), "{reply}");

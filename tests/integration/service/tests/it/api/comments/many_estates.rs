@@ -8,7 +8,7 @@ use super::comment;
 use crate::api::webhooks::{delivery, gitlab_delivery, pull_request, runs, signature};
 use crate::api::{DIGEST, SECRET, Scene, Vault, reference, scene};
 use crate::as_run;
-use crate::reports::fake_host::FakeHost;
+use crate::reports::hosts::served_by;
 use async_trait::async_trait;
 use aws_config::SdkConfig;
 use engine_model::environment::clock::{Clock, moment};
@@ -21,7 +21,7 @@ use run_api::{Api, ApiRequest};
 use run_control::notify::{DeliveryInvocation, NotifyError, Outbox, Report};
 use run_control::order::Starter;
 use run_model::codes::UNTOUCHED;
-use run_model::state::RunState;
+use run_model::run::StoredRun;
 use run_model::status::Status;
 use run_store::states::RunStates;
 use run_store::stores::DeploymentStores;
@@ -31,6 +31,8 @@ use state_machine::executions::{ExecutionError, Executions};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use test_environment::Nowhere;
+use test_runs::fake_host::FakeHost;
+use test_runs::forge_status;
 use views::run_report::{Counts, DiffRow, PlanReport, RowValue, RunReport};
 
 const GITHUB: &str = "github.com/acme/infra";
@@ -153,7 +155,7 @@ impl Fleet {
             return started;
         };
         input["machine"] = json!("");
-        let hosts = self.host.hosts(&self.scene.environment).await;
+        let hosts = served_by(&self.host, &self.scene.environment).await;
         let starter =
             Starter { states: &self.states, deployment: &hosts.deployment, executions: self };
         starter.compare_and_start(&hosts, &serde_json::from_value(input).unwrap()).await.unwrap();
@@ -162,7 +164,7 @@ impl Fleet {
     }
 
     /// Sends a webhook, and returns the run of each estate.
-    async fn deliver(&self, event: &str, mut payload: Value) -> Vec<RunState> {
+    async fn deliver(&self, event: &str, mut payload: Value) -> Vec<StoredRun> {
         let request = if self.repository == GITHUB {
             payload["repository"] = pull_request("acme/infra")["repository"].clone();
             let text = payload.to_string();
@@ -178,12 +180,12 @@ impl Fleet {
         for (number, run) in self.answer(&request).await.into_iter().enumerate() {
             let estate = reference(&name(number));
             let run = RunId::from_stored(run);
-            states.push(self.states.read(&estate, &run).await.unwrap());
+            states.push(self.states.stored_run(&estate, &run).await.unwrap());
         }
         states
     }
 
-    async fn propose(&self, digit: &str) -> Vec<RunState> {
+    async fn propose(&self, digit: &str) -> Vec<StoredRun> {
         let sha = digit.repeat(40);
         let title = "Add `queues` | @everyone";
         if self.repository == GITHUB {
@@ -201,7 +203,7 @@ impl Fleet {
         .await
     }
 
-    async fn push(&self, digit: &str) -> Vec<RunState> {
+    async fn push(&self, digit: &str) -> Vec<StoredRun> {
         let payload = json!({"ref": "refs/heads/main", "after": digit.repeat(40),
             "sender": {"login": "ada"}, "user_username": "ada"});
         self.deliver(if self.repository == GITHUB { "push" } else { "Push Hook" }, payload).await
@@ -210,34 +212,35 @@ impl Fleet {
     async fn outbox(&self) -> Outbox {
         let environment = &self.scene.environment;
         let states = self.states.clone();
-        let outbox = Outbox::new(self.host.hosts(environment).await, states);
+        let outbox = Outbox::new(served_by(&self.host, environment).await, states);
         outbox.linking_to(Some(API)).batching()
     }
 
-    async fn set_status(&self, run: &RunState, status: Status) {
+    async fn set_status(&self, run: &StoredRun, status: Status) {
         // This fails if the run has already ended, as it has when it is reported again.
-        let _ = self.states.change(&run.estate, &run.run, |state| state.status = status).await;
+        let _ =
+            self.states.change_run(&run.estate, &run.id, |state| forge_status(state, status)).await;
     }
 
     /// One invocation of `report`, for a plan with this many changes, or for an untouched estate.
-    async fn report(&self, run: &RunState, status: Status, objects: Option<usize>) {
+    async fn report(&self, run: &StoredRun, status: Status, objects: Option<usize>) {
         let plan = objects.map(|objects| plan(run.estate.0.as_str(), objects));
         self.report_plan(run, status, plan).await;
     }
 
-    async fn report_plan(&self, run: &RunState, status: Status, plan: Option<PlanReport>) {
+    async fn report_plan(&self, run: &StoredRun, status: Status, plan: Option<PlanReport>) {
         let errors = self.try_to_report(run, status, plan).await;
         assert!(errors.is_empty(), "{errors:?}");
     }
 
     async fn try_to_report(
         &self,
-        run: &RunState,
+        run: &StoredRun,
         status: Status,
         plan: Option<PlanReport>,
     ) -> Vec<NotifyError> {
         self.set_status(run, status).await;
-        let mut report = Report::new(run, String::new(), Some(API));
+        let mut report = Report::from_run(&as_run(run), String::new(), Some(API));
         report.status = status;
         report.plan_digest = Some(DIGEST.to_owned());
         report.code = plan.is_none().then(|| UNTOUCHED.to_owned());
@@ -251,13 +254,13 @@ impl Fleet {
         errors
     }
 
-    async fn order(&self, run: &RunState, kind: EventKind) {
+    async fn order(&self, run: &StoredRun, kind: EventKind) {
         let outbox = self.outbox().await;
         assert!(outbox.record_order(&run.reference(), kind).await.unwrap().is_none());
         assert!(outbox.start_executions(self).await.is_none());
     }
 
-    async fn apply(&self, run: &RunState) {
+    async fn apply(&self, run: &StoredRun) {
         self.report(run, Status::Applied, Some(1)).await;
         self.order(run, EventKind::Closed).await;
     }
@@ -268,16 +271,18 @@ impl Fleet {
         for (name, invocation) in
             self.deliveries.lock().map(|deliveries| deliveries.clone()).unwrap()
         {
-            let Some(DeliveryInvocation { delivery }) = invocation else { continue };
+            let Some(DeliveryInvocation { delivery, .. }) = invocation else { continue };
             let outbox = self.outbox().await;
             assert!(outbox.deliver(&delivery).await.unwrap().is_none());
-            let rest =
-                outbox.response(None).delivery.map(|delivery| DeliveryInvocation { delivery });
+            let rest = outbox
+                .response(None)
+                .delivery
+                .map(|delivery| DeliveryInvocation { delivery, machine: None });
             self.deliveries.lock().unwrap().insert(name, rest);
         }
     }
 
-    async fn enlarge_tally(&self, run: &RunState) {
+    async fn enlarge_tally(&self, run: &StoredRun) {
         let tally = TallyId::rollout(&as_run(run).rollout());
         for long_ago in 0..1_000 {
             self.states.add_note(&tally, Note::RefreshStarted(long_ago)).await.unwrap();
@@ -314,7 +319,7 @@ impl Fleet {
     /// is not affected.
     async fn preview_all(&self, digit: &str) {
         let runs = self.propose(digit).await;
-        let report = async |(number, run): (usize, &RunState)| match number % 5 {
+        let report = async |(number, run): (usize, &StoredRun)| match number % 5 {
             0 => self.report(run, Status::NothingToDo, None).await,
             1 => self.report(run, Status::NothingToDo, Some(0)).await,
             _ => self.report(run, Status::Told, Some(20)).await,
@@ -468,11 +473,11 @@ async fn a_comment_offers_a_plan_for_approval_only_with_every_line_and_value() {
 async fn news_waits_for_estates_that_are_running_but_only_for_five_minutes() {
     let fleet = fleet(GITHUB, 4).await;
     let [first, slow, downstream, failing] = &*fleet.push("a").await else { panic!() };
-    let upstream = json!({"estate": "e000", "run": first.run, "rollout": "r"});
-    let hold = |state: &mut RunState| {
-        state.order.waiting_for = serde_json::from_value(upstream.clone()).unwrap()
+    let upstream = json!({"estate": "e000", "run": first.id, "rollout": "r"});
+    let hold = |state: &mut StoredRun| {
+        state.progress.waiting_for = serde_json::from_value(upstream.clone()).unwrap()
     };
-    fleet.states.change(&downstream.estate, &downstream.run, hold).await.unwrap();
+    fleet.states.change_run(&downstream.estate, &downstream.id, hold).await.unwrap();
     fleet.order(downstream, EventKind::Held).await;
     fleet.report(first, Status::WaitingForApproval, Some(1)).await;
     fleet.report(failing, Status::Failed, Some(1)).await;
@@ -503,16 +508,16 @@ async fn the_status_is_green_only_after_every_estate_and_every_run_that_follows(
     fleet.report(service, Status::NothingToDo, None).await;
     fleet.order(service, EventKind::Closed).await;
     fleet.report(network, Status::Applied, Some(1)).await;
-    let mut origin = fleet.states.origin(&service.estate, &service.run).await.unwrap().unwrap();
+    let mut origin = fleet.states.origin(&service.estate, &service.id).await.unwrap().unwrap();
     let cause = json!({
         "reason": "outputs_changed",
         "estate": "e000",
-        "run": network.run,
+        "run": network.id,
         "rollout": as_run(network).rollout(),
     });
     origin.run = RunId::from_stored("next");
     origin.cause = serde_json::from_value(cause).unwrap();
-    let (follow_up, _) = fleet.states.begin_with(origin).await.unwrap();
+    let (follow_up, _) = fleet.states.begin_run(origin).await.unwrap();
     fleet.order(network, EventKind::Closed).await;
     assert_eq!(fleet.states().len(), 3);
 

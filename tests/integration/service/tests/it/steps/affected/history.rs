@@ -3,13 +3,9 @@
 use super::reader::{configuration, request};
 use super::repository::sha;
 use super::service::Service;
-use crate::steps::on_own_stack;
-use engine_model::environment::stop::Deadline;
-use jiff::SignedDuration;
 use run_api::ApiRequest;
 use run_model::author::Author;
 use run_model::hold::HoldReason;
-use run_model::reference::Invocation;
 use serde_json::{Value, json};
 
 const MAIN: &str = "e0/main.tf";
@@ -52,10 +48,7 @@ async fn rolled_back() -> Service {
     submit(&mut service, json!({"commit": before})).await;
     let run = service.waiting("e0").await.unwrap().reference();
     service.scene.approve(&run).await;
-    let environment = &service.scene.environment;
-    let invocation = Invocation { run: run.clone() };
-    let end = Deadline::at(environment.clock.now() + SignedDuration::from_mins(15));
-    on_own_stack(run_worker::apply::apply(environment, invocation, end)).await.unwrap();
+    service.scene.apply(&run).await;
     service.dispatch(json!({"run": run, "outcome": "applied", "code": null})).await.unwrap();
     service.dispatch(json!({"order": "follow_up", "run": run})).await.unwrap();
     service
@@ -146,7 +139,7 @@ async fn a_rollout_names_the_pusher_if_the_check_came_first() {
     service.deliver_push(&[(MAIN, &second), ("e1/main.tf", &second)]).await;
     let runs = service.take_runs().await;
     let first = runs.iter().find(|run| run.estate.0.as_str() == "e0").unwrap();
-    service.scene.change(first, |state| state.author = Author::Schedule).await;
+    service.scene.change(first, |state| state.request_copy_mut().author = Author::Schedule).await;
     let head = sha(service.repository.lock().main);
     let shown = service.json_at(&format!("/rollouts/{head}")).await;
     assert_eq!(shown["estates"].as_array().unwrap().len(), 2, "{shown}");

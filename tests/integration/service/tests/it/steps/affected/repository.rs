@@ -1,6 +1,5 @@
 //! A repository behind GitHub's API, which counts its requests.
 
-use crate::reports::fake_host::response;
 use async_trait::async_trait;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -11,6 +10,7 @@ use providers::https::{Https, HttpsError};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard};
+use test_runs::fake_host::response;
 
 /// A file with this prefix is a symbolic link to the rest of its text.
 pub(super) const LINK: &str = "-> ";

@@ -264,10 +264,7 @@ impl Service {
             self.scene.render_response(&run, response).await
         };
         Ok(match rendered {
-            Answer::Success { run } => {
-                let end = environment.clock.now() + SignedDuration::from_mins(15);
-                run_worker::apply::apply(environment, Invocation { run }, Deadline::at(end)).await?
-            }
+            Answer::Success { run } => self.scene.try_to_apply(&run).await?,
             answer => answer,
         })
     }

@@ -164,7 +164,7 @@ impl Estate {
         .to_string();
         let stores = self.scene.environment.stores(&run.estate.0).await.unwrap();
         let check = put_by_digest(&*stores.artifacts, "notes", check.into()).await.unwrap();
-        self.scene.change(&run, |state| state.findings = Some(check.clone())).await;
+        self.scene.change(&run, |state| state.progress.findings = Some(check.clone())).await;
         for _ in 0..2 {
             self.scene.report(&run, outcome, None).await;
         }

@@ -7,6 +7,7 @@ use engine_model::plan::changes::Action;
 use engine_model::saved_plan::SavedPlan;
 use run_model::author::Author;
 use run_model::reference::{Answer, Mode, Outcome, RunReference};
+use run_model::run::StoredRun;
 use run_model::status::Status;
 use serde_json::json;
 use views::findings::{ConfigurationEdit, Finding, FindingKind, classify};
@@ -78,8 +79,8 @@ async fn a_plan_that_only_restores_recorded_values_is_applied_without_a_person()
 
     assert_eq!(estate.follow_up(&revert).await.unwrap().mode, Mode::Drift);
     let push = estate.scene.state(&push).await;
-    assert_eq!(push.status, Status::WaitingForApproval);
-    assert_eq!(push.superseded_by, None);
+    assert_eq!(push.status(), Status::WaitingForApproval);
+    assert_eq!(push.superseded_by(), None);
 }
 
 #[tokio::test]
@@ -232,13 +233,12 @@ async fn a_run_state_cannot_make_a_run_automatic() {
     let estate = Estate::applied(ENABLED, REAL).await;
     let revert = estate.scene.state(&estate.finds(&[changed("a")]).await.unwrap()).await;
     let push = estate.plan(&estate.begin(Mode::Deploy).await, &branch(), drifted).await;
-    let forge = |state: &mut run_model::state::RunState| {
-        state.order = revert.order.clone();
-        state.author = revert.author.clone();
+    let forge = |state: &mut StoredRun| {
+        *state.request_copy_mut() = revert.unverified_request().clone();
     };
     estate.scene.change(&push, forge).await;
     assert!(!estate.refusal(&push).await.contains("automatic"));
-    assert!(matches!(revert.author, Author::Principal(_)));
+    assert!(matches!(revert.unverified_request().author, Author::Principal(_)));
 }
 
 #[tokio::test]

@@ -195,7 +195,7 @@ fn a_run_for_changed_outputs_does_not_replace_a_person_s_run_of_its_commit() {
         assert_eq!(team.only_waiting(), submitted);
         assert!(team.approve(&submitted, APPROVER));
         team.work();
-        assert_eq!((team.state(&submitted).status, team.waiting()), (Status::Applied, vec![]));
+        assert_eq!((team.state(&submitted).status(), team.waiting()), (Status::Applied, vec![]));
     });
 }
 
@@ -213,7 +213,7 @@ fn applying_a_commit_ends_the_older_waiting_runs_and_releases_the_next_stage() {
             let newer = team.waiting().into_iter().find(|run| run.run != older.run).unwrap();
             assert!(team.approve(&newer, APPROVER));
             team.work();
-            assert_eq!(team.state(&older).status, Status::Superseded);
+            assert_eq!(team.state(&older).status(), Status::Superseded);
             assert_eq!(team.first_inputs(), [input, 2, input]);
         }
     });

@@ -237,7 +237,9 @@ impl Service {
             Stage::Render(response) => {
                 let invocation = RenderInvocation { run: run.clone(), response: response.clone() };
                 return self.attempt("render", name, async |hosts| {
-                    run_control::render::render(environment, invocation, Some(hosts)).await
+                    let rendered =
+                        run_control::render::render(environment, invocation, Some(hosts));
+                    Ok(rendered.await?.answer)
                 });
             }
             Stage::Plan => self.attempt("plan", name, async |_| {

@@ -255,7 +255,7 @@ fn changed_outputs_replan_a_waiting_rollback() {
         team.work();
         let first = team.only_waiting();
         team.change_upstream(4);
-        assert_eq!(team.state(&first).status, Status::Superseded);
+        assert_eq!(team.state(&first).status(), Status::Superseded);
         let second = team.only_waiting();
         assert_eq!(team.describe(&second).commit, good);
         assert!(team.text(&second).contains("terraform_data.note"), "{}", team.text(&second));

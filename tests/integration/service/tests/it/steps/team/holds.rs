@@ -96,7 +96,7 @@ fn a_renamed_estate_is_held_until_an_approval_and_its_old_runs_end() {
         team.work();
         let old = team.only_waiting();
         team.rename_open();
-        assert!(team.state(&old).status.is_final());
+        assert!(team.state(&old).status().is_final());
         team.change("ada", &[OPEN], 3);
         let run = team.only_waiting();
         let shown = team.get(&format!("/runs/{}", run.run), OPEN);

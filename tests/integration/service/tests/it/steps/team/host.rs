@@ -7,7 +7,6 @@ mod objects;
 mod query;
 
 use super::git::{Git, Person, position, sha};
-use crate::reports::fake_host::response;
 use async_trait::async_trait;
 use bytes::Bytes;
 use engine_model::environment::clock::Clock;
@@ -21,6 +20,7 @@ use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard};
+use test_runs::fake_host::response;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Verdict {

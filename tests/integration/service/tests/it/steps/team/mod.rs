@@ -43,7 +43,6 @@ use run_model::author::Author;
 use run_model::deployment::HostKind;
 use run_model::order::Reason;
 use run_model::reference::RunReference;
-use run_model::state::RunState;
 use serde_json::Value;
 use service::{Faults, Service};
 use std::collections::BTreeMap;
@@ -274,22 +273,22 @@ impl Team {
             id: run.run.to_string(),
             estate: estate_named(run.estate.0.as_str()),
             commit: position(&state.commit().unwrap().sha),
-            is_full: state.options.is_empty(),
-            is_destroy: state.options.destroy,
-            has_targets: !state.options.targets.is_empty(),
-            has_cause: state.order.cause.is_some(),
+            is_full: state.request.options.is_empty(),
+            is_destroy: state.request.options.destroy,
+            has_targets: !state.request.options.targets.is_empty(),
+            has_cause: state.request.cause.is_some(),
             is_requested,
             requester,
         }
     }
 
     /// [`Run::requester`] and [`Run::is_requested`].
-    fn request_of(&self, state: &RunState) -> (Option<Person>, bool) {
-        let principal = match &state.author {
+    fn request_of(&self, state: &run_model::run::Run) -> (Option<Person>, bool) {
+        let principal = match &state.request.author {
             Author::Principal(name) => PEOPLE.into_iter().find(|person| *person == name.as_str()),
             _ => None,
         };
-        match (&state.order.cause, self.retries.get(state.run.as_str())) {
+        match (&state.request.cause, self.retries.get(state.id.as_str())) {
             (None, Some(requester)) => (*requester, true),
             (None, None) => (principal, principal.is_some()),
             (Some(cause), _) => {

@@ -166,7 +166,7 @@ impl Team {
             }
             (Event::Comment(command), _) => {
                 waiting.retain(|run| self.is_deployed(run));
-                let describe = |run| (self.describe(run), self.state(run).plan.is_none());
+                let describe = |run| (self.describe(run), self.state(run).progress.plan.is_none());
                 let waiting: Vec<_> = waiting.iter().map(describe).collect();
                 self.oracle.commented(&command, &waiting, response.as_ref());
             }
@@ -243,7 +243,7 @@ impl Team {
 
     /// Cancels a run that has been fetched, and repeats the request until `api` responds.
     pub(super) fn cancel(&mut self, run: &RunReference, person: Person) {
-        if self.state(run).status.is_final() {
+        if self.state(run).status().is_final() {
             return;
         }
         self.clock.advance(1);

@@ -38,7 +38,7 @@ fn the_page_links_to_the_pull_request_starts_with_the_waiting_plan_and_rejects_i
         let author_page = team.page("ada", &path);
         assert!(author_page.contains(">Reject guarded<") && !author_page.contains(">Approve "));
 
-        let digest = team.state(&run).plan.unwrap().plan_digest;
+        let digest = team.state(&run).progress.plan.unwrap().plan_digest;
         let rejects = |person: Person, path: &str, digest: &str| {
             let body = json!({"plans": [{"estate": "guarded", "run": run.run, "digest": digest}]});
             let response = team.post(person, &format!("{path}/reject"), &body).unwrap().unwrap();
@@ -51,7 +51,7 @@ fn the_page_links_to_the_pull_request_starts_with_the_waiting_plan_and_rejects_i
         let described = team.describe(&run);
         team.oracle.rejected(&described, APPROVER);
         team.work();
-        assert_eq!(team.state(&run).status, Status::Declined);
+        assert_eq!(team.state(&run).status(), Status::Declined);
         assert!(!team.page(APPROVER, &path).contains(">Reject "));
     });
 }

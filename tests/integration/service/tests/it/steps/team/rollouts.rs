@@ -79,7 +79,7 @@ impl Team {
         self.log_event(format!("{person} approves the rollout of {commit}: {response}"));
         for plan in plans {
             let run = self.describe(&reference(plan));
-            let is_early = self.state(&reference(plan)).plan.is_none();
+            let is_early = self.state(&reference(plan)).progress.plan.is_none();
             let approved = response["approved"].as_array();
             match (
                 approved.map(|entries| entries.iter().any(|entry| entry["run"] == plan["run"])),
@@ -242,7 +242,7 @@ fn a_run_that_is_cancelled_just_before_its_wait_causes_no_error_of_a_function() 
         let run = team.machine.at(&about_to_wait).remove(0);
         team.cancel(&run, APPROVER);
         team.work();
-        assert_eq!(team.state(&run).status.to_string(), "cancelled");
+        assert_eq!(team.state(&run).status().to_string(), "cancelled");
     });
 }
 

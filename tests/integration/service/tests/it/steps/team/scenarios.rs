@@ -6,12 +6,12 @@ use super::host::Verdict;
 use super::machine::Stage;
 use super::people::Method;
 use super::{APPROVER, Faults, MERGER, PLANNER, STACK, Team, process};
-use run_control::notify::{HostNotifier, Notifier};
+use run_control::notify::comment;
+use run_model::reference::Outcome;
 use run_model::reference::RunReference;
 use serde_json::json;
 use std::collections::BTreeSet;
-use std::sync::Arc;
-use vcs::host::GitHub;
+use vcs::host::{GitHub, RepositoryHost};
 
 /// Runs a script after the estate was deployed with the inputs `[2, 2]`.
 fn scenario(estate: usize, script: impl FnOnce(&mut Team)) {
@@ -206,18 +206,12 @@ fn the_review_of_an_earlier_release_s_comment_still_approves() {
         let preview =
             runs["runs"].as_array().unwrap().iter().find(|run| run["mode"] == "plan").unwrap();
         let run = json!({"run": preview["run"], "estate": preview["estate"], "mode": "plan"});
-        let invocation = serde_json::from_value(json!({"run": run, "outcome": "planned"})).unwrap();
+        let run = serde_json::from_value(run).unwrap();
         team.host.lock().comments.clear();
-        // Write a comment for a single estate with a `HostNotifier`, as the earlier release did.
-        let host = Arc::new(GitHub::new(team.host.clone(), "github.com/acme/infra", None, None));
-        let recipients = async |_| vec![Ok(Box::new(HostNotifier(host)) as Box<dyn Notifier>)];
-        process::run(run_control::report::report(
-            &team.scene.environment,
-            invocation,
-            None,
-            recipients,
-        ))
-        .unwrap();
+        // Write a comment for a single estate, as the earlier release did.
+        let report = process::run(team.scene.report(&run, Outcome::Planned, None));
+        let host = GitHub::new(team.host.clone(), "github.com/acme/infra", None, None);
+        process::run(host.put_comment(number as u64, None, &comment(&report))).unwrap();
         assert!(team.host.lock().comments[0].body.starts_with("<!-- plumbline estate="));
         team.review(number, "bob", Verdict::Approved);
         let push = team.merge(&[number], MERGER, Method::Squash, 0);
@@ -533,7 +527,7 @@ fn a_submitted_revert_replaces_an_approved_run_that_has_waited_an_hour_for_its_b
         team.work();
         team.slow = None;
         team.work();
-        assert_eq!(team.state(&queued).status, run_model::status::Status::Superseded);
+        assert_eq!(team.state(&queued).status(), run_model::status::Status::Superseded);
         assert_eq!(team.inputs(OPEN), original[OPEN]);
     });
 }

@@ -13,7 +13,7 @@ use jiff::Timestamp;
 use run_api::{Api, ApiError, ApiRequest};
 use run_model::deployment::HostKind;
 use run_model::reference::RunReference;
-use run_model::state::RunState;
+use run_model::run::Run;
 use serde_json::Value;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -164,10 +164,10 @@ impl Service {
         self.invoke("api", path, self.answer(&request))
     }
 
-    pub(super) fn state(&self, run: &RunReference) -> RunState {
+    pub(super) fn state(&self, run: &RunReference) -> Run {
         let read = async {
             let states = self.scene.environment.run_states().await.unwrap();
-            states.read_verified(&run.estate, &run.run).await
+            states.read_with_rendering(&run.estate, &run.run).await
         };
         process::run(read).unwrap()
     }

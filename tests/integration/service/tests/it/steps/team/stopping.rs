@@ -75,10 +75,10 @@ fn a_stopped_apply_loses_nothing_and_continues_only_if_a_person_asks() {
             team.restart();
             team.work();
             team.check_converged(OPEN);
-            if team.state(&run).status == Status::Applied {
+            if team.state(&run).status() == Status::Applied {
                 continue;
             }
-            stopped += usize::from(team.state(&run).code.as_deref() == Some("stopped"));
+            stopped += usize::from(team.state(&run).progress.code.as_deref() == Some("stopped"));
             assert_eq!(
                 (team.waiting(), team.get("/runs", OPEN)["behind"].clone()),
                 (vec![], json!(1))

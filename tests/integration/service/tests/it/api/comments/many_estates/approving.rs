@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 use test_environment::SetClock;
 use test_kit::{HookedStore, StoreCall};
+use test_runs::forge_status;
 use vcs::markers::MERGED;
 
 /// A compare-and-swap takes a second, and simultaneous ones take the same second.
@@ -34,9 +35,9 @@ impl Fleet {
         let mut waiting = json!({});
         for run in self.push("a").await {
             self.set_status(&run, Status::Fetched).await;
-            self.states.record_early_plan(&run.estate, &run.run, &plan).await.unwrap();
+            self.states.record_early_plan(&run.estate, &run.id, &plan).await.unwrap();
             waiting[run.estate.0.as_str()] =
-                json!({"run": run.run, "plan_digest": DIGEST, "is_early": true, "shown": 0});
+                json!({"run": run.id, "plan_digest": DIGEST, "is_early": true, "shown": 0});
         }
         waiting
     }
@@ -105,7 +106,11 @@ async fn a_repeated_command_reports_earlier_approvals_unless_another_plan_waits(
     fleet.approve_by_comment(waiting.clone()).await;
     for (estate, status) in [("e000", Status::Applied), ("e001", Status::WaitingForApproval)] {
         let run = serde_json::from_value(waiting[estate]["run"].clone()).unwrap();
-        fleet.states.change(&reference(estate), &run, |state| state.status = status).await.unwrap();
+        fleet
+            .states
+            .change_run(&reference(estate), &run, |state| forge_status(state, status))
+            .await
+            .unwrap();
     }
     let reply = fleet.reply_to_approve(2).await;
     for text in ["`e000`: already approved", "`e001`: not approved", "1 of 2 plans"] {

@@ -1,13 +1,13 @@
 //! The combined status hides no failure, of this deployment or of another with the same name.
 
 use super::{Fleet, GITHUB, fleet, plan};
-use crate::reports::fake_host::response;
 use futures::future::join;
 use run_model::artifact::digest;
 use run_model::status::Status;
 use run_store::keys;
 use run_store::tally::EventKind;
 use serde_json::{Value, json};
+use test_runs::fake_host::response;
 use tokio::sync::oneshot;
 
 const LISTING: &str = "GET https://api.github.com/repos/acme/infra/issues/7/comments";

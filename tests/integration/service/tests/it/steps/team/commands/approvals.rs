@@ -38,7 +38,7 @@ fn an_owed_command_needs_the_usual_approval() {
         let superseded = pipeline.last_run(STAGING);
         pipeline.push_input(2);
         pipeline.finish();
-        assert_eq!(pipeline.state(&superseded).status, Status::Superseded);
+        assert_eq!(pipeline.state(&superseded).status(), Status::Superseded);
         assert_eq!(pipeline.take_log(), "");
         pipeline.approve_waiting();
         pipeline.finish();
@@ -56,7 +56,7 @@ fn a_changed_definition_needs_a_new_approval() {
         pipeline.edit("smoke starts", "other starts");
         pipeline.approve_waiting();
         pipeline.finish();
-        assert_eq!(pipeline.state(&first).code.as_deref(), Some("stale"));
+        assert_eq!(pipeline.state(&first).progress.code.as_deref(), Some("stale"));
         let log = super::process::run(pipeline.log_of(&first));
         assert_has(&log, &["the command after_apply.smoke has changed in deployment.toml"]);
         assert_eq!((pipeline.take_log(), pipeline.applied(STAGING)), (String::new(), 1));

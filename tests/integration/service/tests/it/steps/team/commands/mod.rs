@@ -329,7 +329,7 @@ impl Pipeline {
     }
 
     fn last_status(&self, estate: usize) -> Status {
-        self.state(&self.last_run(estate)).status
+        self.state(&self.last_run(estate)).status()
     }
 
     async fn log_of(&self, run: &RunReference) -> String {

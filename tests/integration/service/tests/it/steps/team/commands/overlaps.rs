@@ -104,6 +104,6 @@ fn a_busy_run_notices_a_changed_command() {
         pipeline.edit("migrate starts", "corrected starts");
         pipeline.finish();
         assert_eq!(pipeline.started(), ["migrate"]);
-        assert_eq!(pipeline.state(second).code.as_deref(), Some("stale"));
+        assert_eq!(pipeline.state(second).progress.code.as_deref(), Some("stale"));
     });
 }

@@ -223,7 +223,7 @@ impl Search {
     fn check_success(&self, run: &RunReference) {
         let state = self.pipeline.state(run);
         let owed = &self.estates[&estate_named(run.estate.0.as_str())].owed;
-        if state.options.is_empty() && state.changes.is_some() {
+        if state.request.options.is_empty() && state.progress.changes.is_some() {
             assert!(owed.is_empty(), "{} succeeds and owes {owed:?}", run.run);
         }
     }

@@ -1,6 +1,7 @@
 //! The suite on a real Gitea, and the cases that the mocks cannot express.
 
 use super::gitea_server::{GiteaServer, OWNER, READER, SCOPES};
+use super::merged_with;
 use super::{FORK, RENAME, ROOT, Server, conforms, event, trigger};
 use run_model::host_error::HostErrorKind::{Absent, Forbidden};
 use serde_json::json;
@@ -94,12 +95,12 @@ async fn a_merge_commit_has_only_official_approvals(server: &GiteaServer, first:
 
     let host = server.client();
     assert_eq!(host.pull_request_of(&server.commit(first, None)).await.unwrap(), Some(3));
-    let merged = host.merged_pull_request(&push.commit, PLANS).await.unwrap().unwrap();
+    let merged = merged_with(&*host, &push.commit, PLANS).await.unwrap();
     let approvals =
         merged.reviews.iter().filter(|review| review.verdict == ReviewVerdict::Approved);
     assert_eq!(Vec::from_iter(approvals.map(|review| &review.login)), ["grace"]);
     assert!(!merged.authors.contains("grace"));
     let settings = json!({"has_pull_requests": true, "allow_manual_merge": true});
     server.call(OWNER, "PATCH ~", settings).await;
-    assert!(host.pull_request_authors(3).await.unwrap().contains("grace"));
+    assert!(host.merge(3).await.unwrap().authors.contains("grace"));
 }

@@ -1,6 +1,7 @@
 //! Merges that Gitea's API describes in a misleading way.
 
 use super::gitea_server::{GiteaServer, OWNER};
+use super::merged_with;
 use super::{ROOT, Server};
 use run_model::source::Commit;
 use serde_json::json;
@@ -47,8 +48,8 @@ async fn a_later_push_does_not_change_the_merged_head(server: &GiteaServer) {
     server.push_refs("ada", &format!("{later}:refs/heads/reused-topic"));
     let host = server.client();
     let result = host.commit_at(RefKind::Branch, "reused").await.unwrap();
-    let merged = host.merged_pull_request(&on(server, "reused", &result), PLANS).await;
-    assert_eq!(merged.unwrap().unwrap().head, head);
+    let merged = merged_with(&*host, &on(server, "reused", &result), PLANS).await;
+    assert_eq!(merged.unwrap().head, head);
 }
 
 async fn a_promoted_commit_has_a_pull_request_on_each_branch(server: &GiteaServer) {
@@ -98,8 +99,7 @@ async fn a_review_dates_from_its_submission(server: &GiteaServer) {
     }
     merge(server, number, "merge").await;
     let result = host.commit_at(RefKind::Branch, "drafted").await.unwrap();
-    let merged =
-        host.merged_pull_request(&on(server, "drafted", &result), PLANS).await.unwrap().unwrap();
+    let merged = merged_with(&*host, &on(server, "drafted", &result), PLANS).await.unwrap();
     let shown = merged.comment.unwrap().updated;
     let is_later = merged.reviews.iter().map(|review| (&*review.login, review.submitted > shown));
     assert_eq!(Vec::from_iter(is_later), [("bob", false), ("grace", true)]);

@@ -3,7 +3,7 @@
 use super::super::git::{self, Person};
 use super::super::host::{Command, Event, Host, Merge, PullRequest, Review, Verdict, repository};
 use super::{ROOT, Server, conforms, history};
-use crate::reports::fake_host::SkippingClock;
+use crate::reports::hosts::SkippingClock;
 use engine_model::environment::clock::Clock;
 use run_api::ApiRequest;
 use run_model::deployment::HostKind;

@@ -19,6 +19,7 @@ use run_model::source::Commit;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use vcs::commits::RangeCommit;
+use vcs::host::MergedPullRequest;
 use vcs::host::{RepositoryHost, ReviewVerdict};
 use vcs::markers::{PLANS, Signature};
 use vcs::range::{CommitOrder, CommitRange};
@@ -299,9 +300,9 @@ async fn reports_a_merge(server: &impl Server, number: u64) {
     let elsewhere = Commit { branch: "next".to_owned(), ..last.clone() };
     for (commit, expected) in [(direct, None), (first, Some(number)), (&elsewhere, None)] {
         assert_eq!(host.pull_request_of(commit).await.unwrap(), expected, "{commit:?}");
-        assert_eq!(host.merged_pull_request(commit, PLANS).await.unwrap(), None);
+        assert_eq!(merged_with(&*host, commit, PLANS).await, None);
     }
-    let merged = host.merged_pull_request(last, PLANS).await.unwrap().unwrap();
+    let merged = merged_with(&*host, last, PLANS).await.unwrap();
     assert_eq!(merged.number, number);
     assert_eq!(&merged.head, &server.sha(PROPOSED[1]));
     assert_eq!(merged.commits, PROPOSED.map(|commit| server.sha(commit)).into());
@@ -310,8 +311,7 @@ async fn reports_a_merge(server: &impl Server, number: u64) {
     assert_eq!(merged.comment.unwrap().body, format!("{PLANS}\nsecond"));
     // A deployment gets its own comment, or else that of an earlier release.
     for (id, expected) in [("a1", Some(signature("a1"))), ("a", None)] {
-        let merged_request =
-            host.merged_pull_request(last, &signature(id).prefix(PLANS)).await.unwrap();
+        let merged_request = merged_with(&*host, last, &signature(id).prefix(PLANS)).await;
         assert_eq!(
             Signature::from_comment(&merged_request.unwrap().comment.unwrap().body),
             expected
@@ -332,4 +332,20 @@ async fn accepts_writes_after_a_rename(server: &impl Server) {
     let commit = server.commit(&server.sha(ROOT), None);
     server.client().set_status(&commit, "moved", CommitState::Success, "", None).await.unwrap();
     assert_eq!(server.green(&commit).await, ["moved"]);
+}
+
+/// The pull request that has brought a commit to its branch, if the commit has all of it.
+async fn merged_with(
+    host: &dyn RepositoryHost,
+    commit: &Commit,
+    marker: &str,
+) -> Option<MergedPullRequest> {
+    let number = host.pull_request_of(commit).await.unwrap()?;
+    let merge = host.merge(number).await.unwrap();
+    let is_result = merge.result.as_ref() == Some(&commit.sha);
+    if !is_result && !merge.is_whole_in(commit, host).await.unwrap() {
+        return None;
+    }
+    let discussion = host.discussion(&merge, marker).await.unwrap();
+    Some(merge.with(discussion, marker).unwrap())
 }

@@ -76,7 +76,7 @@ impl World {
         let commit = position(&state.commit()?.sha);
         let estate = Estate::from_name(reference.estate.0.as_str());
         let run = Run { id: id.clone(), estate, commit };
-        if let Some(cause) = &state.order.cause {
+        if let Some(cause) = &state.request.cause {
             self.log(format!("{run:?} follows {}: {:?}", cause.after.run, cause.reason));
             if cause.reason == Reason::Stale {
                 self.oracle.repeats(&run, cause.after.run.as_str());
@@ -108,7 +108,7 @@ impl World {
 
     fn observe_end(&mut self, reference: &RunReference, run: &Run) {
         let state = self.service.state(reference);
-        let ending = match (state.status, state.code.as_deref()) {
+        let ending = match (state.status(), state.progress.code.as_deref()) {
             (status, _) if status.is_success() => return,
             (Status::Declined | Status::Cancelled, _) | (_, Some(CANCELLED | STOPPED)) => {
                 Ending::Declined
@@ -125,10 +125,10 @@ impl World {
         if ending != Ending::Replaced && ending != Ending::Blocked {
             self.unsuccessful.push(reference.clone());
         }
-        if let Some(successor) = state.superseded_by {
+        if let Some(successor) = state.superseded_by() {
             self.oracle.count("superseded runs");
-            let successor = RunReference { run: successor, ..reference.clone() };
-            let cause = self.service.state(&successor).order.cause;
+            let successor = RunReference { run: successor.clone(), ..reference.clone() };
+            let cause = self.service.state(&successor).request.cause;
             if cause.is_some_and(|cause| cause.reason == Reason::OutputsChanged)
                 && let Some(successor) = self.describe(&successor)
             {

@@ -160,7 +160,7 @@ impl World {
             let reference = json!({"run": plan["run"], "estate": plan["estate"], "mode": "deploy"});
             let reference: RunReference = serde_json::from_value(reference).unwrap();
             let run = self.describe(&reference).unwrap();
-            if self.service.state(&reference).plan.is_some() {
+            if self.service.state(&reference).progress.plan.is_some() {
                 self.log(format!("that approves the final plan of {run:?}"));
                 self.oracle.approved(&run);
             } else {
@@ -173,7 +173,7 @@ impl World {
     /// `verb` is `reject`, `cancel` or `stop`.
     pub(super) fn decline(&mut self, reference: &RunReference, verb: &str) {
         let state = self.service.state(reference);
-        if state.status.is_final() || state.superseded_by.is_some() {
+        if state.status().is_final() || state.superseded_by().is_some() {
             return;
         }
         let run = self.describe(reference).unwrap();

@@ -3,10 +3,9 @@
 //! Ada's commit `a` is in the pull request, `b` is on the base branch, and Grace has merged them
 //! into `c`.
 
-use super::fake_host::FakeHost;
-use super::rig::{GITHUB, sha};
 use serde_json::{Value, json};
 use std::sync::Arc;
+use test_runs::fake_host::{FakeHost, GITHUB, sha};
 use vcs::host::{GitHub, RepositoryHost};
 
 const BY_ADA: &str = "@@ -9,3 +9,3 @@ resource\n a\n-size = 1\n+size = 2\n b";
@@ -60,7 +59,7 @@ fn compare(
 }
 
 async fn is_author(host: Arc<FakeHost>, login: &str) -> bool {
-    let authors = GitHub::new(host, GITHUB, None, None).pull_request_authors(7).await.unwrap();
+    let authors = GitHub::new(host, GITHUB, None, None).merge(7).await.unwrap().authors;
     authors.contains(login)
 }
 

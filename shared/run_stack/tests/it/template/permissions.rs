@@ -4,7 +4,7 @@ use super::stack::{AccountPolicy, Stack, arn, matches, object, strings};
 use super::{functions, workers};
 use std::collections::BTreeSet;
 
-const SECURITY: &str = include_str!("../../../../../../docs/internals/security.md");
+const SECURITY: &str = include_str!("../../../../../docs/internals/security.md");
 const POLICIES: [AccountPolicy; 2] = [AccountPolicy::Absent, AccountPolicy::Administrator];
 
 /// The functions that are allowed a request.

@@ -4,7 +4,7 @@ use engine_model::environment::identifiers::Principal;
 use engine_model::record_format::key::EstateName;
 use run_model::deployment::{Action, Deployment, DeploymentError};
 
-pub(crate) const DEPLOYMENT: &str = r#"
+const DEPLOYMENT: &str = r#"
 [repositories."github.com/acme/infra"]
 webhook_secret = "plumbline/webhook"
 token = "plumbline/token"

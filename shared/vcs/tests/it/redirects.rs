@@ -1,10 +1,10 @@
 //! Writes that a host redirects, as it does after a repository was renamed.
 
-use super::rig::GITHUB;
 use project_settings::secrets::Secret;
 use providers::https::HttpsClient;
 use std::sync::Arc;
 use std::time::Duration;
+use test_runs::fake_host::GITHUB;
 use test_servers::{Page, Site};
 use vcs::host::{GitHub, RepositoryHost};
 

@@ -1,10 +1,9 @@
 //! GitLab keeps a status in one pipeline, and a commit can have many.
 
-use super::fake_host::{FakeHost, response};
-use super::rig::{GITLAB, sha};
 use run_model::source::Commit;
 use serde_json::{Value, json};
 use std::sync::Arc;
+use test_runs::fake_host::{FakeHost, GITLAB, response, sha};
 use vcs::host::{GitLab, RepositoryHost};
 use vcs::repository::CommitState;
 

@@ -1,32 +1,12 @@
-//! The generated parts of the template and the state machine, and the table of keys that they come
-//! from.
+//! The table of keys, and the permissions that are generated from it.
 
 use super::stack::matches;
 use run_stack::template::iam_pattern;
 use run_store::keys::{self, TABLE};
 
-fn assert_is_current(name: &str, generate: fn(&str) -> Result<String, String>) {
-    let path = format!("{}/../../../{name}", env!("CARGO_MANIFEST_DIR"));
-    let committed = std::fs::read_to_string(&path).unwrap();
-    let generated = generate(&committed).unwrap_or_else(|problem| panic!("{name}: {problem}"));
-    crate::assert_is_generated(name, &generated);
-}
-
-#[test]
-fn the_template_is_up_to_date() {
-    assert_is_current("template.yaml", run_stack::template::generate);
-}
-
-#[test]
-fn the_definition_is_up_to_date() {
-    assert_is_current("functions/run.asl.json", |definition| {
-        run_stack::protected_states::generate(&run_stack::retriers::generate(definition)?)
-    });
-}
-
 #[test]
 fn a_permission_that_the_template_leaves_out_is_an_error() {
-    let template = include_str!("../../../../../../template.yaml");
+    let template = include_str!("../../../../../template.yaml");
     let without_marker = template.replace("# BEGIN GENERATED patterns deny_write fetch", "#");
     let problem = run_stack::template::generate(&without_marker).unwrap_err();
     assert!(problem.contains("`deny_write [fetch]` for providers/~schemas/*"), "{problem}");

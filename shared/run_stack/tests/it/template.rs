@@ -2,7 +2,7 @@
 
 mod accounts;
 mod drift_events;
-mod generated;
+mod keys;
 mod operations;
 mod permissions;
 mod protected;
@@ -41,7 +41,7 @@ fn template() -> Value {
 }
 
 fn read_template(name: &str) -> Value {
-    let path = format!("{}/../../../{name}", env!("CARGO_MANIFEST_DIR"));
+    let path = format!("{}/../../{name}", env!("CARGO_MANIFEST_DIR"));
     serde_saphyr::from_str(&std::fs::read_to_string(path).unwrap()).unwrap()
 }
 
@@ -265,7 +265,7 @@ fn the_bucket_keeps_the_contract() {
 
 #[test]
 fn the_definition_is_given_every_function_that_it_names() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../functions/run.asl.json");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../functions/run.asl.json");
     // The generated states have no space after a colon.
     let definition = std::fs::read_to_string(path).unwrap().replace("\":\"", "\": \"");
     let template = template();

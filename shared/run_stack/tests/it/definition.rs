@@ -78,7 +78,7 @@ fn states() -> Map<String, Value> {
 }
 
 fn states_of_both_sets() -> Map<String, Value> {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../functions/run.asl.json");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../functions/run.asl.json");
     let definition: Value = serde_json::from_str(&std::fs::read_to_string(path).unwrap()).unwrap();
     assert_eq!(definition["StartAt"], "Begin");
     assert!(definition.get("TimeoutSeconds").is_none(), "it would end a run without a report");

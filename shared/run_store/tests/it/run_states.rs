@@ -1,6 +1,5 @@
 //! States of runs and approvals.
 
-use crate::deployment::DEPLOYMENT;
 use engine_model::environment::identifiers::{PlanId, Principal, RunId};
 use engine_model::record_format::key::EstateName;
 use project_settings::Approvals;
@@ -10,6 +9,7 @@ use run_model::artifact::ArtifactReference;
 use run_model::author::Author;
 use run_model::deployment::Deployment;
 use run_model::reference::{EstateReference, Mode, PlanReference};
+use run_model::run::StoredRun;
 use run_model::source::{Commit, RunSource};
 use run_model::state::{NewRun, RunState};
 use run_model::status::Status;
@@ -20,7 +20,27 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use test_environment::{Counter, SetClock};
+use test_runs::forge_status;
 
+const DEPLOYMENT: &str = r#"
+[repositories."github.com/acme/infra"]
+
+[estates.network]
+repository = "github.com/acme/infra"
+
+[estates.service]
+repository = "github.com/acme/infra"
+approvals = { author_may_approve = true }
+
+[principals."arn:aws:iam::111122223333:user/ada"]
+estates = ["network"]
+actions = ["approve"]
+git_logins = ["ada"]
+
+[principals."arn:aws:sts::111122223333:assumed-role/Deployer/*"]
+estates = ["*"]
+actions = ["approve"]
+"#;
 const DIGEST: &str = "5eb63bbbe01eeda093cb22bb8f5acdc3";
 
 fn states() -> (RunStates, Arc<SetClock>) {
@@ -53,6 +73,10 @@ fn new(run: &str, estate_name: &str, author: Author) -> NewRun {
     }
 }
 
+async fn begin(states: &RunStates, new: NewRun) -> Result<(StoredRun, Begun), RunStateError> {
+    states.begin_run(states.new_origin(&new)).await
+}
+
 fn plan() -> PlanReference {
     PlanReference {
         id: PlanId::from_stored("p1"),
@@ -61,73 +85,73 @@ fn plan() -> PlanReference {
     }
 }
 
-async fn waiting(states: &RunStates, estate_name: &str, author: Author) -> RunState {
-    let (state, _) = states.begin(new("r1", estate_name, author)).await.unwrap();
-    let wait = |state: &mut RunState| {
-        state.plan = Some(plan());
-        state.status = Status::WaitingForApproval;
-        state.task_token = Some("token".into());
+async fn waiting(states: &RunStates, estate_name: &str, author: Author) -> StoredRun {
+    let (state, _) = begin(states, new("r1", estate_name, author)).await.unwrap();
+    let wait = |state: &mut StoredRun| {
+        state.progress.plan = Some(plan());
+        forge_status(state, Status::WaitingForApproval);
+        state.progress.task_token = Some("token".into());
     };
-    states.change(&state.estate, &state.run, wait).await.unwrap()
+    states.change_run(&state.estate, &state.id, wait).await.unwrap()
 }
 
 #[tokio::test]
 async fn the_same_run_begins_once() {
     let (states, clock) = states();
     let author = Author::Login("ada".into());
-    let (first, begun) = states.begin(new("r1", "network", author.clone())).await.unwrap();
+    let (first, begun) = begin(&states, new("r1", "network", author.clone())).await.unwrap();
     assert_eq!(begun, Begun::New);
-    assert_eq!(first.status, Status::Requested);
+    assert_eq!(first.status(), Status::Requested);
     clock.advance(60);
-    let (again, begun) = states.begin(new("r1", "network", author)).await.unwrap();
+    let (again, begun) = begin(&states, new("r1", "network", author)).await.unwrap();
     assert_eq!(begun, Begun::Repeated);
-    assert_eq!(&again, &first);
+    assert_eq!(RunState::from(&again), RunState::from(&first));
 }
 
 #[tokio::test]
 async fn what_ended_stays_as_it_ended() {
     let (states, _) = states();
     let state = waiting(&states, "network", Author::Schedule).await;
-    let end = |status| move |state: &mut RunState| state.status = status;
-    let ended = states.change(&state.estate, &state.run, end(Status::Superseded)).await.unwrap();
-    assert_eq!(ended.task_token, None, "nobody waits any more");
-    let refused = states.change(&state.estate, &state.run, end(Status::Applied)).await;
+    let end = |status| move |state: &mut StoredRun| forge_status(state, status);
+    let ended = states.change_run(&state.estate, &state.id, end(Status::Superseded)).await.unwrap();
+    assert_eq!(ended.progress.task_token, None, "nobody waits any more");
+    let refused = states.change_run(&state.estate, &state.id, end(Status::Applied)).await;
     assert!(matches!(refused, Err(RunStateError::Ended { status: Status::Superseded, .. })));
-    let other = states.read(&state.estate, &RunId::from_stored("r2")).await;
+    let other = states.stored_run(&state.estate, &RunId::from_stored("r2")).await;
     assert!(matches!(other, Err(RunStateError::Absent { .. })));
 }
 
 #[tokio::test]
 async fn changes_at_the_same_time_are_all_kept() {
     let (states, _) = states();
-    let (state, _) = states.begin(new("r1", "network", Author::Schedule)).await.unwrap();
+    let (state, _) = begin(&states, new("r1", "network", Author::Schedule)).await.unwrap();
     let change = |n: usize| {
         let states = states.clone();
         let state = state.clone();
         async move {
             let note = ArtifactReference { key: format!("notes/{n}"), digest: n.to_string() };
-            let add = |state: &mut RunState| state.notes.push(note.clone());
-            states.change(&state.estate, &state.run, add).await.unwrap();
+            let add = |state: &mut StoredRun| state.progress.notes.push(note.clone());
+            states.change_run(&state.estate, &state.id, add).await.unwrap();
         }
     };
     tokio::join!(change(1), change(2), change(3), change(4));
-    assert_eq!(states.read(&state.estate, &state.run).await.unwrap().notes.len(), 4);
+    assert_eq!(states.stored_run(&state.estate, &state.id).await.unwrap().progress.notes.len(), 4);
 }
 
 #[tokio::test]
 async fn runs_are_listed_by_estate_the_newest_first() {
     let (states, clock) = states();
     for (run, name) in [("r1", "network"), ("r2", "network/a"), ("r3", "network")] {
-        states.begin(new(run, name, Author::Schedule)).await.unwrap();
+        begin(&states, new(run, name, Author::Schedule)).await.unwrap();
         clock.advance(1);
     }
     // Repeating a request does not create a newer run.
-    states.begin(new("r1", "network", Author::Schedule)).await.unwrap();
+    begin(&states, new("r1", "network", Author::Schedule)).await.unwrap();
     let newest = |most| {
         let states = states.clone();
         async move {
-            let listed = states.newest(&estate("network"), most).await.unwrap();
-            listed.iter().map(|state| state.run.to_string()).collect::<Vec<_>>().join(" ")
+            let listed = states.newest_runs(&estate("network"), most).await.unwrap();
+            listed.iter().map(|state| state.id.to_string()).collect::<Vec<_>>().join(" ")
         }
     };
     assert_eq!(newest(10).await, "r3 r1");
@@ -140,10 +164,10 @@ async fn runs_of_one_second_keep_their_order() {
     // The last run is in the next second.
     for (run, pause) in [("r2", 0), ("r4", 1), ("r1", 950), ("r3", 48), ("r5", 1)] {
         clock.advance_milliseconds(pause);
-        states.begin(new(run, "network", Author::Schedule)).await.unwrap();
+        begin(&states, new(run, "network", Author::Schedule)).await.unwrap();
     }
-    let listed = states.newest(&estate("network"), 10).await.unwrap();
-    let runs: Vec<&str> = listed.iter().map(|state| state.run.as_str()).collect();
+    let listed = states.newest_runs(&estate("network"), 10).await.unwrap();
+    let runs: Vec<&str> = listed.iter().map(|state| state.id.as_str()).collect();
     assert_eq!(runs, ["r5", "r3", "r1", "r4", "r2"]);
 }
 
@@ -160,15 +184,15 @@ async fn a_run_is_listed_before_it_is_there_and_once() {
     };
     let store = Arc::new(ObservedStore::new(MemoryStore::new(), answer));
     let states = RunStates::new(store, clock.clone(), Arc::new(Counter::default()));
-    let begin = || states.begin(new("r1", "network", Author::Schedule));
-    assert!(begin().await.is_err());
-    assert!(states.newest(&estate("network"), 10).await.unwrap().is_empty());
+    let request = || begin(&states, new("r1", "network", Author::Schedule));
+    assert!(request().await.is_err());
+    assert!(states.newest_runs(&estate("network"), 10).await.unwrap().is_empty());
     clock.advance(60);
-    begin().await.unwrap();
-    begin().await.unwrap();
-    let listed = states.newest(&estate("network"), 10).await.unwrap();
+    request().await.unwrap();
+    request().await.unwrap();
+    let listed = states.newest_runs(&estate("network"), 10).await.unwrap();
     assert_eq!(listed.len(), 1, "{listed:?}");
-    assert_eq!(listed[0].requested, 1_000_060);
+    assert_eq!(listed[0].unverified_request().requested, 1_000_060);
 }
 
 #[tokio::test]
@@ -192,13 +216,13 @@ async fn repeated_requests_displace_no_run() {
         for attempt in (0..30).rev() {
             is_interrupted.store(attempt > 0, Ordering::SeqCst);
             clock.advance_milliseconds(1);
-            let begun = states.begin(new(run, "network", Author::Schedule)).await;
+            let begun = begin(&states, new(run, "network", Author::Schedule)).await;
             assert_eq!(begun.is_ok(), attempt == 0);
         }
     }
     for (limit, expected) in [(2, ["r3", "r2"].as_slice()), (5, &["r3", "r2", "r1"])] {
-        let listed = states.newest(&estate("network"), limit).await.unwrap();
-        let runs: Vec<&str> = listed.iter().map(|state| state.run.as_str()).collect();
+        let listed = states.newest_runs(&estate("network"), limit).await.unwrap();
+        let runs: Vec<&str> = listed.iter().map(|state| state.id.as_str()).collect();
         assert_eq!(runs, expected);
     }
 }
@@ -212,7 +236,7 @@ async fn an_approval_names_the_plan_that_was_looked_at() {
     let (states, _) = states();
     let deployment = Deployment::parse(DEPLOYMENT).unwrap();
     let state = waiting(&states, "network", Author::Login("grace".into())).await;
-    let state = states.verify(state.into()).await.unwrap();
+    let state = states.verify(state).await.unwrap();
     let check = async |digest| {
         let approved = Decision::Approved;
         approval::check(&states, &deployment, &state, approved, &ada(), digest).await.map(drop)
@@ -225,12 +249,12 @@ async fn an_approval_names_the_plan_that_was_looked_at() {
 /// Checks whether `who` may make this decision about a run.
 async fn decide(
     states: &RunStates,
-    state: &RunState,
+    state: &StoredRun,
     decision: Decision,
     principal: &Principal,
 ) -> Result<(), ApprovalError> {
     let deployment = Deployment::parse(DEPLOYMENT).unwrap();
-    let state = states.verify(state.clone().into()).await?;
+    let state = states.verify(state.clone()).await?;
     approval::check(states, &deployment, &state, decision, principal, DIGEST).await.map(drop)
 }
 
@@ -248,7 +272,7 @@ async fn an_author_does_not_approve_a_change_of_their_own() {
     assert!(matches!(refused, Err(ApprovalError::UnmappedApprover { .. })));
 
     let mut own_state = state.clone();
-    own_state.author = Author::Principal(ada());
+    own_state.request_copy_mut().author = Author::Principal(ada());
     let refused = decide(&states, &own_state, Decision::Approved, &ada()).await;
     assert!(matches!(refused, Err(ApprovalError::OwnChange { .. })));
     // An estate's settings can allow authors to approve.
@@ -264,7 +288,7 @@ async fn who_wrote_a_commit_that_somebody_else_pushed_does_not_approve_it() {
     assert!(decide(&states, &state, Decision::Approved, &ada()).await.is_ok());
     let (states, _) = self::states();
     let authors = ["eve", "ADA"].map(str::to_owned).into();
-    states.begin(NewRun { authors, ..new("r1", "network", grace.clone()) }).await.unwrap();
+    begin(&states, NewRun { authors, ..new("r1", "network", grace.clone()) }).await.unwrap();
     let state = waiting(&states, "network", grace).await;
     let refused = decide(&states, &state, Decision::Approved, &ada()).await;
     let Err(ApprovalError::OwnChange { author, .. }) = refused else { panic!("{refused:?}") };
@@ -282,25 +306,25 @@ async fn nor_who_wrote_what_an_older_push_brought_and_nobody_has_applied() {
         (Status::NothingToDo, false),
     ] {
         let (states, clock) = states();
-        let (older, _) = states.begin(new("r0", "network", by("ada"))).await.unwrap();
-        let end = |state: &mut RunState| state.status = ended;
-        states.change(&older.estate, &older.run, end).await.unwrap();
+        let (older, _) = begin(&states, new("r0", "network", by("ada"))).await.unwrap();
+        let end = |state: &mut StoredRun| forge_status(state, ended);
+        states.change_run(&older.estate, &older.id, end).await.unwrap();
         // Neither a drift check nor a run of another branch adds authors.
         clock.advance(60);
         let mut drift = new("drift", "network", Author::Schedule);
         drift.mode = Mode::Drift;
-        let (drift, _) = states.begin(drift).await.unwrap();
-        let looked = |state: &mut RunState| state.status = Status::NothingToDo;
-        states.change(&drift.estate, &drift.run, looked).await.unwrap();
+        let (drift, _) = begin(&states, drift).await.unwrap();
+        let looked = |state: &mut StoredRun| forge_status(state, Status::NothingToDo);
+        states.change_run(&drift.estate, &drift.id, looked).await.unwrap();
         let mut elsewhere = new("elsewhere", "network", by("ada"));
         let RunSource::Commit(commit) = &mut elsewhere.source else { panic!("no commit") };
         commit.branch = "feature".into();
-        states.begin(elsewhere).await.unwrap();
+        begin(&states, elsewhere).await.unwrap();
         clock.advance(60);
         let state = waiting(&states, "network", by("grace")).await;
         // A newer push is not part of this run's plan.
         clock.advance(60);
-        states.begin(new("r2", "network", by("ada"))).await.unwrap();
+        begin(&states, new("r2", "network", by("ada"))).await.unwrap();
         let decided = decide(&states, &state, Decision::Approved, &ada()).await;
         if refused {
             assert!(matches!(decided, Err(ApprovalError::OwnChange { .. })), "{ended}");
@@ -319,8 +343,7 @@ async fn the_first_decision_counts() {
         let states = states.clone();
         let state = state.clone();
         async move {
-            approval::record(&states, &state.estate, &state.run, &plan(), decision, &principal)
-                .await
+            approval::record(&states, &state.estate, &state.id, &plan(), decision, &principal).await
         }
     };
     let first = record(Decision::Approved, ada()).await.unwrap();
@@ -335,17 +358,17 @@ async fn the_first_decision_counts() {
 async fn apply_believes_approvals_and_no_status() {
     let (states, _) = states();
     let state = waiting(&states, "network", Author::Login("grace".into())).await;
-    let approve = |state: &mut RunState| state.status = Status::Approved;
-    let state = states.change(&state.estate, &state.run, approve).await.unwrap();
+    let approve = |state: &mut StoredRun| forge_status(state, Status::Approved);
+    let state = states.change_run(&state.estate, &state.id, approve).await.unwrap();
     let policy = Approvals::default();
     let require = |plan: PlanReference| {
         let states = states.clone();
         let policy = policy.clone();
         let state = state.clone();
-        async move { approval::require(&states, &policy, &state.estate, &state.run, &plan).await }
+        async move { approval::require(&states, &policy, &state.estate, &state.id, &plan).await }
     };
     assert!(matches!(require(plan()).await, Err(ApprovalError::Missing { .. })));
-    approval::record(&states, &state.estate, &state.run, &plan(), Decision::Approved, &ada())
+    approval::record(&states, &state.estate, &state.id, &plan(), Decision::Approved, &ada())
         .await
         .unwrap();
     assert_eq!(require(plan()).await.unwrap(), Some(ada()));

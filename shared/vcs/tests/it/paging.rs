@@ -1,9 +1,8 @@
 //! GitLab hides notes after it has divided their list, so any page may be short.
 
-use super::fake_host::{FakeHost, response};
-use super::rig::GITLAB;
 use serde_json::{Value, json};
 use std::sync::Arc;
+use test_runs::fake_host::{FakeHost, GITLAB, response};
 use vcs::host::{GitLab, RepositoryHost};
 
 /// A merge request with one note, which comes after an empty page.
@@ -25,7 +24,7 @@ fn with_note(body: &str) -> GitLab {
 
 #[tokio::test]
 async fn a_short_page_hides_no_author() {
-    let authors = with_note("added 1 commit").pull_request_authors(7).await.unwrap();
+    let authors = with_note("added 1 commit").merge(7).await.unwrap().authors;
     assert!(authors.contains("bob"), "{authors:?}");
 }
 

@@ -3,24 +3,26 @@
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use engine_model::environment::clock::Clock;
 use http::{Request, Response};
-use jiff::Timestamp;
-use project_settings::secrets::{Secret, SecretError, Secrets};
 use providers::https::{Https, HttpsError};
-use run_step::environment::function::FunctionEnvironment;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex};
-use std::time::Duration;
-use test_environment::SetClock;
-use vcs::host::RepositoryHosts;
+use std::sync::Mutex;
+
+pub const GITHUB: &str = "github.com/acme/infra";
+/// Only the setting `kind` shows that this is GitLab.
+pub const GITLAB: &str = "git.example.com/acme/infra";
+
+/// A full hash of one repeated digit.
+pub fn sha(digit: char) -> String {
+    digit.to_string().repeat(40)
+}
 
 type Hook = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 #[derive(Default)]
-pub(crate) struct FakeHost(Mutex<State>);
+pub struct FakeHost(Mutex<State>);
 
 #[derive(Default)]
 struct State {
@@ -37,74 +39,60 @@ struct State {
     chats: BTreeMap<String, Value>,
 }
 
-pub(crate) fn response(status: u16, headers: &[(&str, &str)], body: &Value) -> Response<Bytes> {
+pub fn response(status: u16, headers: &[(&str, &str)], body: &Value) -> Response<Bytes> {
     let builder =
         headers.iter().fold(Response::builder(), |b, (name, value)| b.header(*name, *value));
     builder.status(status).body(body.to_string().into()).unwrap()
 }
 
 impl FakeHost {
-    pub(crate) fn page(&self, end: &str, response: Response<Bytes>) {
+    pub fn page(&self, end: &str, response: Response<Bytes>) {
         self.0.lock().unwrap().pages.insert(end.to_owned(), response);
     }
 
-    pub(crate) fn json(&self, end: &str, body: &Value) {
+    pub fn json(&self, end: &str, body: &Value) {
         self.page(end, response(200, &[], body));
     }
 
-    pub(crate) fn once(&self, request: &str, response: Response<Bytes>) {
+    pub fn once(&self, request: &str, response: Response<Bytes>) {
         self.0.lock().unwrap().once.push((request.to_owned(), response));
     }
 
-    pub(crate) fn during(&self, request: &str, hook: impl Future<Output = ()> + Send + 'static) {
+    pub fn during(&self, request: &str, hook: impl Future<Output = ()> + Send + 'static) {
         self.0.lock().unwrap().hook = Some((request.to_owned(), Box::pin(hook)));
     }
 
     /// Whether the request for [`FakeHost::during`] is yet to come.
-    pub(crate) fn has_hook(&self) -> bool {
+    pub fn has_hook(&self) -> bool {
         self.0.lock().unwrap().hook.is_some()
     }
 
     /// The number of requests so far whose method and URL contain the text.
-    pub(crate) fn count(&self, text: &str) -> usize {
+    pub fn count(&self, text: &str) -> usize {
         self.0.lock().unwrap().requests.iter().filter(|line| line.contains(text)).count()
     }
 
     /// The method and URL of each request, in order.
-    pub(crate) fn requests(&self) -> Vec<String> {
+    pub fn requests(&self) -> Vec<String> {
         self.0.lock().unwrap().requests.clone()
     }
 
     /// The bodies of the statuses that were accepted, in order.
-    pub(crate) fn statuses(&self) -> Vec<Value> {
+    pub fn statuses(&self) -> Vec<Value> {
         self.0.lock().unwrap().statuses.clone()
     }
 
     /// The chat messages since the last call, by channel.
-    pub(crate) fn take_chats(&self) -> BTreeMap<String, Value> {
+    pub fn take_chats(&self) -> BTreeMap<String, Value> {
         std::mem::take(&mut self.0.lock().unwrap().chats)
     }
 
-    pub(crate) fn add_comment(&self, body: &str) {
+    pub fn add_comment(&self, body: &str) {
         self.0.lock().unwrap().comments.push(body.to_owned());
     }
 
-    pub(crate) fn comments(&self) -> Vec<String> {
+    pub fn comments(&self) -> Vec<String> {
         self.0.lock().unwrap().comments.clone()
-    }
-
-    /// The deployment's repositories, all served by this host.
-    pub(crate) async fn hosts(
-        self: &Arc<Self>,
-        environment: &FunctionEnvironment,
-    ) -> RepositoryHosts {
-        RepositoryHosts {
-            app_tokens: Default::default(),
-            deployment: environment.deployment().await.unwrap(),
-            secrets: Arc::new(AnyToken),
-            https: self.clone(),
-            clock: environment.clock.clone(),
-        }
     }
 }
 
@@ -146,30 +134,5 @@ impl Https for FakeHost {
             _ => state.comments[line.rsplit('/').next().unwrap().parse::<usize>().unwrap()] = text,
         }
         Ok(response(201, &[], &json!({})))
-    }
-}
-
-struct AnyToken;
-
-#[async_trait]
-impl Secrets for AnyToken {
-    async fn read(&self, name: &str) -> Result<Secret, SecretError> {
-        Ok(Secret::new(name.replace("chat/", "https://chat.example/")))
-    }
-}
-
-/// A clock on which sleeping takes no real time.
-pub(crate) struct SkippingClock(pub(crate) Arc<SetClock>);
-
-impl Clock for SkippingClock {
-    fn now(&self) -> Timestamp {
-        self.0.now()
-    }
-    fn elapsed(&self) -> Duration {
-        self.0.elapsed()
-    }
-    fn sleep(&self, duration: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
-        self.0.advance(duration.as_secs().try_into().unwrap());
-        Box::pin(tokio::task::yield_now())
     }
 }

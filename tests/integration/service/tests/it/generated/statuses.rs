@@ -1,12 +1,13 @@
 //! Generates the reference of the statuses that people see.
 
+use super::assert_is_generated;
 use run_model::codes::{NOT_ENABLED, UNTOUCHED};
 use run_model::plain_status::{PlainStatus, StatusDetail, StatusLabel};
 use run_model::status::Status;
 use std::collections::BTreeSet;
 
 const INTRODUCTION: &str = "\
-<!-- Generated from shared/run_model/src/plain_status.rs. To update: UPDATE_GENERATED=1 cargo test --workspace --test service_tests -- statuses -->
+<!-- Generated from shared/run_model/src/plain_status.rs. To update: UPDATE_GENERATED=1 cargo test --workspace --test service_tests -- generated -->
 
 # Statuses of runs
 
@@ -62,13 +63,5 @@ fn the_generated_reference_has_every_status() {
         let names = Vec::from_iter(names).join(", ");
         page += &format!("| {} | {} | {reasons} | {names} |\n", label.text(), label.meaning());
     }
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/reference/statuses.md");
-    if std::env::var_os("UPDATE_GENERATED").is_some() {
-        std::fs::write(path, &page).unwrap();
-    }
-    assert_eq!(
-        std::fs::read_to_string(path).unwrap(),
-        page,
-        "run this test with UPDATE_GENERATED=1"
-    );
+    assert_is_generated("docs/reference/statuses.md", &page);
 }

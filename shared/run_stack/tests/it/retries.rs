@@ -20,7 +20,7 @@ fn seconds_of_retries(task: &Value, error: &str) -> f64 {
 
 #[test]
 fn every_function_is_retried_if_lambda_fails_or_has_to_reactivate_it() {
-    let definition = include_str!("../../../../../functions/run.asl.json");
+    let definition = include_str!("../../../../functions/run.asl.json");
     let definition: Value = serde_json::from_str(definition).unwrap();
     let states = definition["States"].as_object().unwrap().iter();
     let invokes =
@@ -70,7 +70,7 @@ struct Progress {
 /// interpreter.
 #[test]
 fn a_thousand_runs_that_start_at_once_get_through_a_quota_of_ten() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../functions/run.asl.json");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../functions/run.asl.json");
     let definition: Value = serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap();
     let retriers = STEPS.map(|(state, _)| {
         let retrier = &definition["States"][state]["Retry"][0];

@@ -3,7 +3,7 @@
 mod schema;
 mod settings_page;
 
-use crate::assert_is_generated;
+use super::assert_is_generated;
 use engine_model::provider_facts::{LookupMethod, ProviderFacts};
 use serde_json::Value;
 
@@ -51,7 +51,7 @@ fn the_reference_of_deployment_toml_is_generated() {
 #[test]
 fn the_stack_parameters_are_generated() {
     let template: Value =
-        serde_saphyr::from_str(include_str!("../../../../../template.yaml")).unwrap();
+        serde_saphyr::from_str(include_str!("../../../../../../template.yaml")).unwrap();
     let meaning = |entry: &Value| entry["Description"].as_str().unwrap().to_owned();
     let parameters = template["Parameters"].as_object().unwrap().iter().map(|(name, entry)| {
         let default = entry.get("Default").map_or("Required".to_owned(), literal);

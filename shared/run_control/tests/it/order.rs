@@ -10,8 +10,10 @@ use run_model::deployment::Deployment;
 use run_model::explanation::explanation;
 use run_model::options::RunOptions;
 use run_model::reference::{EstateReference, Mode};
+use run_model::run::StoredRun;
+use run_model::run::lifecycle::Event;
 use run_model::source::{Commit, Revision, RevisionName, RunSource};
-use run_model::state::{NewRun, RunState};
+use run_model::state::NewRun;
 use run_model::status::Status;
 use run_model::used_outputs::UsedOutputs;
 use run_store::states::RunStates;
@@ -20,6 +22,8 @@ use state_machine::executions::{ExecutionError, Executions};
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use test_environment::{Counter, SetClock};
+use test_runs::apply_event;
+use test_runs::forge_status;
 use tokio::sync::Notify;
 
 const REPOSITORY: &str = "github.com/acme/infra";
@@ -96,7 +100,7 @@ impl Fixture {
         for (name, upstream) in estates.iter().filter(|(_, upstream)| !upstream.is_empty()) {
             let run = fixture.begin(name, "c0", Mode::Drift, Author::Schedule, json!({})).await;
             let read: BTreeSet<_> = upstream.iter().map(|name| estate(name)).collect();
-            fixture.change(&run, |state| state.order.read.clone_from(&read)).await;
+            fixture.change(&run, |state| state.progress.read.clone_from(&read)).await;
             fixture.end(&run, Status::NothingToDo, &[]).await;
         }
         fixture
@@ -109,7 +113,7 @@ impl Fixture {
         mode: Mode,
         author: Author,
         options: Value,
-    ) -> RunState {
+    ) -> StoredRun {
         self.clock.advance(1);
         let source = if matches!(author, Author::Principal(_)) {
             let name = RevisionName::Hash(sha.to_owned());
@@ -135,47 +139,47 @@ impl Fixture {
             plan: None,
         });
         origin.options = serde_json::from_value::<RunOptions>(options).unwrap();
-        let (state, _) = self.states.begin_with(origin).await.unwrap();
+        let (state, _) = self.states.begin_run(origin).await.unwrap();
         self.fetch(&state, sha).await
     }
 
-    async fn push(&self, name: &str, sha: &str) -> RunState {
+    async fn push(&self, name: &str, sha: &str) -> StoredRun {
         self.begin(name, sha, Mode::Deploy, Author::Login("ada".into()), json!({})).await
     }
 
-    async fn submit(&self, name: &str, sha: &str, options: Value) -> RunState {
+    async fn submit(&self, name: &str, sha: &str, options: Value) -> StoredRun {
         let grace = Author::Principal(Principal::from_stored("grace"));
         self.begin(name, sha, Mode::Deploy, grace, options).await
     }
 
     /// A push that may plan at once.
-    async fn admitted(&self, name: &str, sha: &str) -> RunState {
+    async fn admitted(&self, name: &str, sha: &str) -> StoredRun {
         let run = self.push(name, sha).await;
         assert_eq!(self.check(&run).await, OrderAnswer::Success);
         run
     }
 
     /// Does what `fetch` does for a commit on the branch.
-    async fn fetch(&self, run: &RunState, sha: &str) -> RunState {
-        let key = Key::new(format!("~origins/{}/{}", run.estate.0, run.run)).unwrap();
+    async fn fetch(&self, run: &StoredRun, sha: &str) -> StoredRun {
+        let key = Key::new(format!("~origins/{}/{}", run.estate.0, run.id)).unwrap();
         let record = self.store.get(&key).await.unwrap().unwrap();
         let mut origin: Value = serde_json::from_slice(&record.body).unwrap();
         origin["on_branch"] = json!(true);
         origin["commit"] = json!(commit(sha));
         self.store.put_if_version(&key, origin.to_string().into(), &record.version).await.unwrap();
-        self.change(run, |state| state.status = Status::Fetched).await
+        self.change(run, |state| forge_status(state, Status::Fetched)).await
     }
 
     async fn change(
         &self,
-        run: &RunState,
-        change: impl Fn(&mut RunState) + Send + Sync,
-    ) -> RunState {
-        self.states.change(&run.estate, &run.run, change).await.unwrap()
+        run: &StoredRun,
+        change: impl Fn(&mut StoredRun) + Send + Sync,
+    ) -> StoredRun {
+        self.states.change_run(&run.estate, &run.id, change).await.unwrap()
     }
 
-    async fn invoke(&self, states: RunStates, order: OrderAction, run: &RunState) -> OrderAnswer {
-        let task_token = (order == OrderAction::Wait).then(|| run.run.to_string());
+    async fn invoke(&self, states: RunStates, order: OrderAction, run: &StoredRun) -> OrderAnswer {
+        let task_token = (order == OrderAction::Wait).then(|| run.id.to_string());
         let invocation =
             OrderInvocation { order, run: run.reference(), machine: String::new(), task_token };
         let coordinator = Coordinator::new(states, self.deployment.clone().into(), &self.machine);
@@ -183,7 +187,7 @@ impl Fixture {
     }
 
     /// Checks a run, and lets it wait if it has to.
-    async fn check(&self, run: &RunState) -> OrderAnswer {
+    async fn check(&self, run: &StoredRun) -> OrderAnswer {
         let answer = self.invoke(self.states.clone(), OrderAction::Check, run).await;
         if answer == OrderAnswer::Waiting {
             self.invoke(self.states.clone(), OrderAction::Wait, run).await;
@@ -192,32 +196,32 @@ impl Fixture {
     }
 
     /// Ends a run, without starting or waking the runs that depend on it.
-    async fn finish(&self, run: &RunState, status: Status, changed_outputs: &[&str]) {
+    async fn finish(&self, run: &StoredRun, status: Status, changed_outputs: &[&str]) {
         self.clock.advance(1);
         let changed: BTreeSet<String> =
             changed_outputs.iter().map(|output| (*output).to_owned()).collect();
-        self.change(run, |state| state.order.changed_outputs.clone_from(&changed)).await;
-        let state = self.states.read_run(&run.estate, &run.run).await.unwrap();
+        self.change(run, |state| state.progress.changed_outputs.clone_from(&changed)).await;
+        let state = self.states.read_run(&run.estate, &run.id).await.unwrap();
         if state.kind().applies() {
             let code = state.progress.code.as_deref();
             self.states.close_in_ledger(&state, status, code, None).await.unwrap();
         }
-        self.change(run, |state| state.status = status).await;
+        self.change(run, |state| forge_status(state, status)).await;
     }
 
-    async fn end(&self, run: &RunState, status: Status, changed_outputs: &[&str]) {
+    async fn end(&self, run: &StoredRun, status: Status, changed_outputs: &[&str]) {
         self.finish(run, status, changed_outputs).await;
         self.invoke(self.states.clone(), OrderAction::FollowUp, run).await;
     }
 
-    async fn end_with_code(&self, run: &RunState, status: Status, code: &str) {
-        self.change(run, |state| state.code = Some(code.to_owned())).await;
+    async fn end_with_code(&self, run: &StoredRun, status: Status, code: &str) {
+        self.change(run, |state| state.progress.code = Some(code.to_owned())).await;
         self.end(run, status, &[]).await;
     }
 
     /// Whether the step that starts a run's downstream runs finishes, if its function dies at write
     /// number `last_write`.
-    async fn follow_up_survives(&self, run: &RunState, last_write: u64) -> bool {
+    async fn follow_up_survives(&self, run: &StoredRun, last_write: u64) -> bool {
         let dead = Arc::new(Notify::new());
         let dies = dead.clone();
         let store: Arc<dyn RecordStore> = self.store.clone();
@@ -239,24 +243,25 @@ impl Fixture {
 
     /// The runs that have started by themselves since the last call, fetched at the head of the
     /// branch.
-    async fn started<const N: usize>(&self, head: &str, expected: [&str; N]) -> [RunState; N] {
+    async fn started<const N: usize>(&self, head: &str, expected: [&str; N]) -> [StoredRun; N] {
         let mut started = std::mem::take(&mut *self.machine.started.lock().unwrap());
         started.sort();
         assert_eq!(started.iter().map(|(name, _)| &**name).collect::<Vec<_>>(), expected);
         let mut runs = Vec::new();
         for (name, run) in started {
-            let state = self.states.read(&estate(&name), &RunId::from_stored(run)).await.unwrap();
+            let state =
+                self.states.stored_run(&estate(&name), &RunId::from_stored(run)).await.unwrap();
             runs.push(self.fetch(&state, head).await);
         }
         runs.try_into().unwrap()
     }
 
-    fn was_woken(&self, run: &RunState) -> bool {
-        self.machine.woken.lock().unwrap().remove(run.run.as_str())
+    fn was_woken(&self, run: &StoredRun) -> bool {
+        self.machine.woken.lock().unwrap().remove(run.id.as_str())
     }
 
-    async fn explanation(&self, run: &RunState) -> String {
-        explanation(&self.states.read_run(&run.estate, &run.run).await.unwrap()).unwrap()
+    async fn explanation(&self, run: &StoredRun) -> String {
+        explanation(&self.states.read_run(&run.estate, &run.id).await.unwrap()).unwrap()
     }
 }
 
@@ -279,7 +284,7 @@ async fn a_run_waits_through_an_untouched_estate_wherever_a_function_dies() {
         fixture.invoke(fixture.states.clone(), OrderAction::FollowUp, &network).await;
         assert!(fixture.was_woken(&service));
         let [database] = fixture.started("c1", ["database"]).await;
-        assert_eq!(database.author, network.author);
+        assert_eq!(database.unverified_request().author, network.unverified_request().author);
         assert_eq!(fixture.check(&service).await, OrderAnswer::Waiting);
         assert!(fixture.explanation(&service).await.contains("upstream estate database"));
 
@@ -325,7 +330,7 @@ async fn an_upstream_run_that_does_not_succeed_blocks_until_one_does() {
         let explanation = fixture.explanation(&service).await;
         let ending = run_model::plain_status::PlainStatus::with_code(status, None).to_string();
         assert!(
-            explanation.contains(network.run.as_str()) && explanation.contains(&ending),
+            explanation.contains(network.id.as_str()) && explanation.contains(&ending),
             "{explanation}"
         );
         fixture.end_with_code(&service, Failed, "blocked").await;
@@ -355,10 +360,12 @@ async fn a_run_follows_the_successor_of_a_superseded_run() {
     let older = fixture.admitted("network", "c1").await;
     let service = fixture.push("service", "c1").await;
     let newer = fixture.admitted("network", "c2").await;
-    fixture.change(&older, |state| state.superseded_by = Some(newer.run.clone())).await;
+    fixture
+        .change(&older, |state| apply_event(state, &Event::SupersededBy(newer.id.clone())))
+        .await;
     fixture.end(&older, Status::Superseded, &[]).await;
     assert_eq!(fixture.check(&service).await, OrderAnswer::Waiting);
-    assert!(fixture.explanation(&service).await.contains(newer.run.as_str()));
+    assert!(fixture.explanation(&service).await.contains(newer.id.as_str()));
 
     // A newer push of the waiting estate includes its changes, so it waits too.
     let pushed = fixture.push("service", "c3").await;
@@ -376,7 +383,9 @@ async fn a_wait_ends_when_the_run_is_cancelled_or_after_a_week() {
     fixture.clock.advance(7 * 24 * 60 * 60);
     assert_eq!(fixture.check(&service).await, blocked());
     fixture
-        .change(&service, |state| state.cancelled_by = Some(Principal::from_stored("grace")))
+        .change(&service, |state| {
+            apply_event(state, &Event::CancelledBy(Principal::from_stored("grace")))
+        })
         .await;
     assert_eq!(fixture.check(&service).await, OrderAnswer::Failed { code: "cancelled".into() });
 }
@@ -386,13 +395,15 @@ async fn only_a_used_output_plans_downstream() {
     let fixture = Fixture::new(PAIR).await;
     let service = fixture.push("service", "c1").await;
     fixture
-        .change(&service, |state| state.order.uses = UsedOutputs::Named(["vpc".to_owned()].into()))
+        .change(&service, |state| {
+            state.progress.uses = UsedOutputs::Named(["vpc".to_owned()].into())
+        })
         .await;
     fixture.check(&service).await;
     fixture
         .change(&service, |state| {
-            state.status = Status::WaitingForApproval;
-            state.task_token = Some("t".into());
+            forge_status(state, Status::WaitingForApproval);
+            state.progress.task_token = Some("t".into());
         })
         .await;
     fixture.end(&fixture.admitted("network", "c2").await, Status::Applied, &["other"]).await;
@@ -408,9 +419,9 @@ async fn an_output_stays_used_until_its_removal_is_applied() {
     for (commit, output) in [("c1", "vpc"), ("c2", "dns")] {
         let service = fixture.push("service", commit).await;
         let uses = UsedOutputs::Named([output.to_owned()].into());
-        fixture.change(&service, |state| state.order.uses = uses.clone()).await;
+        fixture.change(&service, |state| state.progress.uses = uses.clone()).await;
         fixture.check(&service).await;
-        fixture.change(&service, |state| state.status = Status::WaitingForApproval).await;
+        fixture.change(&service, |state| forge_status(state, Status::WaitingForApproval)).await;
     }
     fixture.end(&fixture.admitted("network", "c3").await, Status::Applied, &["vpc"]).await;
     fixture.started("c3", ["service"]).await;
@@ -437,7 +448,7 @@ async fn a_destroyed_estate_is_not_created_again_automatically() {
     let fixture = Fixture::new(PAIR).await;
     let destroy = fixture.submit("service", "c1", json!({"destroy": true})).await;
     fixture.check(&destroy).await;
-    let run = fixture.states.read_run(&destroy.estate, &destroy.run).await.unwrap();
+    let run = fixture.states.read_run(&destroy.estate, &destroy.id).await.unwrap();
     fixture.states.close_in_ledger(&run, Status::Applied, None, None).await.unwrap();
     fixture.end(&destroy, Status::Applied, &[]).await;
     fixture.end(&fixture.admitted("network", "c2").await, Status::Applied, &["vpc"]).await;
@@ -453,11 +464,11 @@ async fn estates_in_a_cycle_do_not_wait_for_each_other_and_come_to_rest() {
     // The plan of `b` read no other estate, which removed the cycle. A drift check that reads `a`
     // restores it.
     let check = fixture.begin("b", "c1", Mode::Drift, Author::Schedule, json!({})).await;
-    fixture.change(&check, |state| state.order.read = [estate("a")].into()).await;
+    fixture.change(&check, |state| state.progress.read = [estate("a")].into()).await;
     fixture.end(&check, Status::NothingToDo, &[]).await;
     let mut run = a;
     for (other, next) in [("b", Some("b")), ("a", Some("a")), ("b", None)] {
-        fixture.change(&run, |state| state.order.read = [estate(other)].into()).await;
+        fixture.change(&run, |state| state.progress.read = [estate(other)].into()).await;
         fixture.end(&run, Status::Applied, &["time"]).await;
         match next {
             Some(next) => [run] = fixture.started("c1", [next]).await,
@@ -476,8 +487,8 @@ async fn a_stale_run_is_planned_again_once_with_its_options() {
     let service = fixture.push("service", "c1").await;
     fixture.end_with_code(&network, Status::Rejected, "stale").await;
     let [again] = fixture.started("c1", ["network"]).await;
-    assert_eq!(&again.options, &network.options);
-    assert_eq!(again.source, RunSource::Commit(commit("c1")));
+    assert_eq!(&again.unverified_request().options, &network.unverified_request().options);
+    assert_eq!(again.unverified_request().source, RunSource::Commit(commit("c1")));
     assert_eq!(fixture.check(&service).await, OrderAnswer::Waiting);
     fixture.end_with_code(&again, Status::Rejected, "stale").await;
     fixture.started("c1", []).await;
@@ -500,8 +511,8 @@ async fn a_pull_request_changes_no_dependencies_and_starts_nothing() {
         fixture.begin("service", "p1", Mode::Plan, Author::Login("eve".into()), json!({})).await;
     fixture
         .change(&preview, |state| {
-            state.mode = Mode::Deploy;
-            state.order.read = [estate("network")].into();
+            state.request_copy_mut().mode = Mode::Deploy;
+            state.progress.read = [estate("network")].into();
         })
         .await;
     fixture.end(&preview, Status::Told, &["x"]).await;

@@ -1,0 +1,8 @@
+//! Tests of the crate's public interface.
+
+#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+
+mod deployment;
+mod deployment_patterns;
+mod lifecycle;
+mod trial;

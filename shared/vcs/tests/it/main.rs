@@ -1,0 +1,9 @@
+//! Tests of the crate's public interface.
+
+#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+
+mod merge_authors;
+mod paging;
+mod pipelines;
+mod redirects;
+mod requests;
