@@ -6,6 +6,7 @@ pub mod grpc_controller_server {
     #![allow(
         unused_variables,
         dead_code,
+        missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
     )]

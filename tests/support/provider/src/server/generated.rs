@@ -4,6 +4,7 @@ pub mod provider_server {
     #![allow(
         unused_variables,
         dead_code,
+        missing_docs,
         clippy::wildcard_imports,
         clippy::let_unit_value,
     )]
@@ -17,7 +18,9 @@ pub mod provider_server {
                 ::providers::protocol::tfplugin6::get_provider_schema::Request,
             >,
         ) -> std::result::Result<
-            tonic::Response<::providers::protocol::tfplugin6::get_provider_schema::Response>,
+            tonic::Response<
+                ::providers::protocol::tfplugin6::get_provider_schema::Response,
+            >,
             tonic::Status,
         >;
         async fn get_resource_identity_schemas(
@@ -48,12 +51,16 @@ pub mod provider_server {
                 ::providers::protocol::tfplugin6::configure_provider::Request,
             >,
         ) -> std::result::Result<
-            tonic::Response<::providers::protocol::tfplugin6::configure_provider::Response>,
+            tonic::Response<
+                ::providers::protocol::tfplugin6::configure_provider::Response,
+            >,
             tonic::Status,
         >;
         async fn stop_provider(
             &self,
-            request: tonic::Request<::providers::protocol::tfplugin6::stop_provider::Request>,
+            request: tonic::Request<
+                ::providers::protocol::tfplugin6::stop_provider::Request,
+            >,
         ) -> std::result::Result<
             tonic::Response<::providers::protocol::tfplugin6::stop_provider::Response>,
             tonic::Status,
@@ -93,7 +100,9 @@ pub mod provider_server {
         >;
         async fn read_resource(
             &self,
-            request: tonic::Request<::providers::protocol::tfplugin6::read_resource::Request>,
+            request: tonic::Request<
+                ::providers::protocol::tfplugin6::read_resource::Request,
+            >,
         ) -> std::result::Result<
             tonic::Response<::providers::protocol::tfplugin6::read_resource::Response>,
             tonic::Status,
@@ -104,7 +113,9 @@ pub mod provider_server {
                 ::providers::protocol::tfplugin6::plan_resource_change::Request,
             >,
         ) -> std::result::Result<
-            tonic::Response<::providers::protocol::tfplugin6::plan_resource_change::Response>,
+            tonic::Response<
+                ::providers::protocol::tfplugin6::plan_resource_change::Response,
+            >,
             tonic::Status,
         >;
         async fn apply_resource_change(
@@ -135,7 +146,9 @@ pub mod provider_server {
                 ::providers::protocol::tfplugin6::move_resource_state::Request,
             >,
         ) -> std::result::Result<
-            tonic::Response<::providers::protocol::tfplugin6::move_resource_state::Response>,
+            tonic::Response<
+                ::providers::protocol::tfplugin6::move_resource_state::Response,
+            >,
             tonic::Status,
         >;
         async fn validate_data_resource_config(
@@ -155,7 +168,9 @@ pub mod provider_server {
                 ::providers::protocol::tfplugin6::read_data_source::Request,
             >,
         ) -> std::result::Result<
-            tonic::Response<::providers::protocol::tfplugin6::read_data_source::Response>,
+            tonic::Response<
+                ::providers::protocol::tfplugin6::read_data_source::Response,
+            >,
             tonic::Status,
         >;
         async fn validate_ephemeral_resource_config(
@@ -224,7 +239,9 @@ pub mod provider_server {
             + 'static;
         async fn list_resource(
             &self,
-            request: tonic::Request<::providers::protocol::tfplugin6::list_resource::Request>,
+            request: tonic::Request<
+                ::providers::protocol::tfplugin6::list_resource::Request,
+            >,
         ) -> std::result::Result<
             tonic::Response<Self::ListResourceStream>,
             tonic::Status,
@@ -242,14 +259,18 @@ pub mod provider_server {
         >;
         async fn get_functions(
             &self,
-            request: tonic::Request<::providers::protocol::tfplugin6::get_functions::Request>,
+            request: tonic::Request<
+                ::providers::protocol::tfplugin6::get_functions::Request,
+            >,
         ) -> std::result::Result<
             tonic::Response<::providers::protocol::tfplugin6::get_functions::Response>,
             tonic::Status,
         >;
         async fn call_function(
             &self,
-            request: tonic::Request<::providers::protocol::tfplugin6::call_function::Request>,
+            request: tonic::Request<
+                ::providers::protocol::tfplugin6::call_function::Request,
+            >,
         ) -> std::result::Result<
             tonic::Response<::providers::protocol::tfplugin6::call_function::Response>,
             tonic::Status,
@@ -267,7 +288,9 @@ pub mod provider_server {
         >;
         async fn plan_action(
             &self,
-            request: tonic::Request<::providers::protocol::tfplugin6::plan_action::Request>,
+            request: tonic::Request<
+                ::providers::protocol::tfplugin6::plan_action::Request,
+            >,
         ) -> std::result::Result<
             tonic::Response<::providers::protocol::tfplugin6::plan_action::Response>,
             tonic::Status,
@@ -283,7 +306,9 @@ pub mod provider_server {
             + 'static;
         async fn invoke_action(
             &self,
-            request: tonic::Request<::providers::protocol::tfplugin6::invoke_action::Request>,
+            request: tonic::Request<
+                ::providers::protocol::tfplugin6::invoke_action::Request,
+            >,
         ) -> std::result::Result<
             tonic::Response<Self::InvokeActionStream>,
             tonic::Status,
