@@ -37,7 +37,10 @@ impl Checksums {
         archive: PackageHash,
     ) -> Checksums {
         let mut others = vec![hash_entries(entries, |to| Some(to.name.clone()))];
-        others.extend(upgrade::declared_name_hashes(entries));
+        let declared = entries
+            .iter()
+            .map(|(to, digest)| (&*to.declared_name, to.file_mode.is_some(), &digest[..]));
+        others.extend(upgrade::declared_name_hashes(declared));
         let files = hash_entries(entries, |to| to.file_mode.map(|_| to.relative.clone()));
         Checksums { files, archive, others }
     }
@@ -48,7 +51,7 @@ impl Checksums {
 }
 
 /// The `h1:` checksum of the entries that `name` returns a name for.
-pub(super) fn hash_entries(
+fn hash_entries(
     entries: &[(Destination, Vec<u8>)],
     name: fn(&Destination) -> Option<String>,
 ) -> PackageHash {
@@ -145,7 +148,7 @@ pub(super) fn extract(
 /// Where an entry is written.
 pub(super) struct Destination {
     name: String,
-    pub(super) declared_name: String,
+    declared_name: String,
     /// The path below the package's directory, without `.` and `..`.
     pub(super) relative: String,
     /// `None` for a directory.

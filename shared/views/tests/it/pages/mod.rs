@@ -34,7 +34,8 @@ fn decision_page(run: &RunReport) -> String {
     let decision =
         Decision { page, plan, plan_digest: scenes::DIGEST, choices: Choices::ApproveOrReject };
     let activity = RunActivity::default();
-    Site::default().run_page(run, Some(&decision), &activity, &[], Sends::Form).html
+    let site = Site { has_session: false, ..site::site("grace") };
+    site.run_page(run, Some(&decision), &activity, &[], Sends::Form).html
 }
 
 fn drift_text(report: &DriftReport) -> String {
