@@ -42,14 +42,8 @@ pub enum Modules<'a> {
     Installed(&'a ModuleManifest),
 }
 
-/// Loads the configuration whose root module is the current directory of `files`. After errors, the
-/// result holds whatever could be parsed.
-pub fn from_directory(files: &dyn FileSystem, modules: Modules<'_>) -> (Source, Diagnostics) {
-    read(&LoadInputs::new(files), modules, Queries::Ignored)
-}
-
-/// Like [`from_directory`], with values for the variables that module sources depend on. Variable
-/// files stay out of the bundle.
+/// Loads the configuration whose root module is the current directory of the files in `inputs`.
+/// After errors, the result holds whatever could be parsed. Variable files stay out of the bundle.
 pub fn read(
     inputs: &LoadInputs<'_>,
     modules: Modules<'_>,

@@ -74,7 +74,7 @@ pub enum Cause {
     /// The store of the records has failed, and nothing is lost. One report of that failure can
     /// replace the diagnostic.
     StoreOutage,
-    /// A provisioner has failed. The detail may quote its output, in the pieces in which it arrived.
+    /// A provisioner has failed. The detail may quote its output, in the pieces that it came in.
     Provisioner,
 }
 

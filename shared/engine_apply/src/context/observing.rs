@@ -43,8 +43,8 @@ pub struct Skipped {
 impl Context {
     /// Like [`Context::plan`], but skips instances as far as `scope` and `index` allow. Everything
     /// that the plan changes or that its changes read has been read for it, so it is validated and
-    /// applied like any other. `reading` also has the writes that left no instance, such as a create
-    /// that failed.
+    /// applied like any other. `reading` also has the writes that left no instance, such as a
+    /// create that failed.
     pub async fn plan_observing(
         &self,
         configuration: &Arc<Configuration>,

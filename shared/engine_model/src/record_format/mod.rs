@@ -4,4 +4,3 @@
 
 pub mod body;
 pub mod key;
-pub mod upgrade;

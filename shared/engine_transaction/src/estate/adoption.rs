@@ -9,11 +9,11 @@ use engine_model::durations::has_remote_effects;
 use engine_model::environment::clock::moment;
 use engine_model::environment::identifiers::{PlanId, Principal, RunId, WriteId, hexadecimal};
 use engine_model::object::StoredObject;
+use engine_model::record_format::body::upgrade;
 use engine_model::record_format::body::{
     ClaimState, Decided, DecisionBody, DoubtDetails, FORMAT, InstanceBody, ObjectBody, Phase,
     RecordKind, TransactionBody, UnknownFields, WrittenBy, decode, encode,
 };
-use engine_model::record_format::upgrade;
 use engine_model::state::recorded_objects::{ObjectId, RecordedObjects};
 use engine_model::transaction_config::TransactionConfig;
 use records::{Key, StoreError, Version};

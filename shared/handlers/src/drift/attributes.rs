@@ -1,7 +1,9 @@
 //! Reads the attributes of unmarked values as text.
 
+use engine_model::state::State;
 use std::collections::BTreeSet;
 use values::Value;
+use values::address::{ResourceInstance, ResourceMode};
 
 /// The value of the first of these attributes that is set, as text.
 pub(super) fn member(object: &Value, names: &[&str]) -> Option<String> {
@@ -25,4 +27,13 @@ pub(super) fn strings(value: &Value) -> BTreeSet<String> {
         value.for_each_child(|_, child| open.push(child.clone()));
     }
     names
+}
+
+/// The recorded attributes of a managed instance's current object.
+pub(super) fn record(state: &State, address: &ResourceInstance) -> Option<Value> {
+    if address.resource.mode != ResourceMode::Managed {
+        return None;
+    }
+    let object = state.instances.get(address)?.current.as_ref()?;
+    values::json::decode(object.attributes.as_bytes()).ok()
 }

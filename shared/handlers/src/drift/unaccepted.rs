@@ -4,7 +4,7 @@
 //! that were set outside are therefore listed in the estate's record, and drift checks treat them
 //! as if the records lacked them.
 
-use super::attributes::member;
+use super::attributes::{member, record};
 use super::copies::secret_result;
 use super::entries::{Entries, retained, with_attribute};
 use super::snapshot::{Addition, Snapshot, attribute_of};
@@ -16,7 +16,7 @@ use engine_model::state::State;
 use engine_transaction::estate::unaccepted_drift::UnacceptedDrift;
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
-use values::address::{ResourceInstance, ResourceMode};
+use values::address::ResourceInstance;
 use values::{Path, PathStep, Value};
 
 /// The size of the largest earlier value that is kept for reports, in bytes of JSON.
@@ -59,24 +59,22 @@ pub(super) fn by_instance(
             current_value.before = current_value.before.take().or(value.before);
         }
     }
-    upgrade::add_digests_without_objects(&mut by_instance, &drift.without_objects, state);
+    for (address, path, digest) in upgrade::locate_digests(&drift.without_objects, state) {
+        let object = by_instance.entry(address.clone()).or_default();
+        object.id = id_at(address);
+        if let Some(value) = value_at(object, &path) {
+            value.unaccepted.insert(digest);
+        }
+    }
     by_instance
 }
 
-pub(super) fn record(state: &State, address: &ResourceInstance) -> Option<Value> {
-    if address.resource.mode != ResourceMode::Managed {
-        return None;
-    }
-    let object = state.instances.get(address)?.current.as_ref()?;
-    values::json::decode(object.attributes.as_bytes()).ok()
-}
-
-pub(super) fn id_of(object: &Value) -> Option<String> {
+fn id_of(object: &Value) -> Option<String> {
     member(object, &["arn", "id"])
 }
 
 /// The entry for a path, which is added if there is none. `None` if the path cannot be stored.
-pub(super) fn value_at<'a>(object: &'a mut ObjectDrift, path: &Path) -> Option<&'a mut ValueDrift> {
+fn value_at<'a>(object: &'a mut ObjectDrift, path: &Path) -> Option<&'a mut ValueDrift> {
     let path = PathBody::from_path(path).ok()?;
     if !object.values.iter().any(|value| value.path == path) {
         let (unaccepted, accepted) = Default::default();
@@ -182,4 +180,62 @@ fn replaced(container: &Value, steps: &[PathStep], part: &Value) -> Value {
     container.map_children(&mut |child_step, child| {
         if child_step == *step { replaced(child, rest, part) } else { child.clone() }
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::drift::parts::parts_of;
+    use engine_model::record_format::key::EstateName;
+    use engine_transaction::estate::Estate;
+    use records::{Key, MemoryStore, RecordStore};
+    use std::sync::Arc;
+    use test_environment::{Counter, SetClock};
+
+    /// Records of release 5fbe3a42. Port 443 of the group is managed. Port 22 was opened outside,
+    /// and an apply has recorded it.
+    const RELEASED: [(&str, &str); 2] = [
+        ("default/estate", include_str!("../../fixtures/unaccepted-5fbe3a42/estate.json")),
+        (
+            "default/r/i/aws_5fsecurity_5fgroup.web",
+            include_str!("../../fixtures/unaccepted-5fbe3a42/group.json"),
+        ),
+    ];
+
+    async fn unaccepted_rules(estate: &Estate) -> Vec<String> {
+        let reading = estate.read().await.unwrap();
+        let drift = reading.header.as_ref().unwrap().unaccepted_drift();
+        let listed = by_instance(drift, &reading.state, &MovedInstances::new());
+        let address: ResourceInstance = "aws_security_group.web".parse().unwrap();
+        let values = values_of(listed.get(&address), "ingress");
+        let group = record(&reading.state, &address).unwrap();
+        parts_of("aws_security_group")
+            .flat_map(|part| part.entries(&group))
+            .filter(|rule| values.iter().any(|(_, value)| value.unaccepted.contains(&rule.digest)))
+            .map(|rule| rule.key)
+            .collect()
+    }
+
+    #[tokio::test]
+    async fn a_rule_that_a_release_has_listed_stays_unaccepted() {
+        let store = Arc::new(MemoryStore::new());
+        for (key, body) in RELEASED {
+            store.put_if_absent(&Key::new(key).unwrap(), body.into()).await.unwrap();
+        }
+        let name = EstateName::new("default").unwrap();
+        let clock = Arc::new(SetClock::at(0));
+        let estate = Estate::open(store, "", name, clock, Arc::new(Counter::default())).unwrap();
+        assert_eq!(unaccepted_rules(&estate).await, ["ingress tcp 22 22 0.0.0.0/0"]);
+
+        let reading = estate.read().await.unwrap();
+        let header = reading.header.as_ref().unwrap();
+        let state = &reading.state;
+        let migrated = estate.change_unaccepted_drift(header, |drift, _| {
+            let objects = by_instance(std::mem::take(drift), state, &MovedInstances::new());
+            drift.objects =
+                objects.into_iter().map(|(at, object)| (at.to_string(), object)).collect();
+        });
+        assert!(migrated.await.unwrap().unaccepted_drift().without_objects.is_empty());
+        assert_eq!(unaccepted_rules(&estate).await, ["ingress tcp 22 22 0.0.0.0/0"]);
+    }
 }

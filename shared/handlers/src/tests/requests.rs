@@ -21,6 +21,7 @@ use engine_model::source::{self, Modules};
 use engine_model::transaction_config::TransactionConfig;
 use engine_transaction::estate::Estate;
 use language::files::{FileSystem, Memory};
+use language::module::{LoadInputs, Queries};
 use project_settings::Project;
 use records::Opening;
 use records::kubernetes::{ClusterAccess, ManagedCluster};
@@ -105,7 +106,8 @@ pub(crate) fn files(configuration: &str) -> Arc<dyn FileSystem> {
 }
 
 pub(crate) async fn plan(context: &OperationContext) -> PlanOutcome {
-    let (source, diagnostics) = source::from_directory(&*context.environment.files, Modules::All);
+    let (source, diagnostics) =
+        source::read(&LoadInputs::new(&*context.environment.files), Modules::All, Queries::Ignored);
     assert!(diagnostics.is_empty(), "{diagnostics:?}");
     let outcome = crate::plan::plan(context, to_plan(source), PlanKind::Ordinary).await.unwrap();
     assert!(!outcome.diagnostics.has_errors(), "{:?}", outcome.diagnostics);

@@ -15,6 +15,7 @@ use engine_model::transaction_config::TransactionConfig;
 use engine_model::verdict::{Stage, Verdict};
 use engine_transaction::estate::Estate;
 use language::files::{FileSystem, Memory};
+use language::module::{LoadInputs, Queries};
 use providers::builtin::BuiltinProvider;
 use records::{CountingStore, MemoryStore, Method, RecordStore};
 use std::collections::BTreeMap;
@@ -78,7 +79,8 @@ impl Fixture {
     }
 
     async fn plan(&self) -> PlanOutcome {
-        let (source, diagnostics) = source::from_directory(&*self.files, Modules::All);
+        let (source, diagnostics) =
+            source::read(&LoadInputs::new(&*self.files), Modules::All, Queries::Ignored);
         assert!(diagnostics.is_empty(), "{diagnostics:?}");
         crate::plan::plan(&self.context, to_plan(source), PlanKind::Ordinary).await.unwrap()
     }
@@ -212,7 +214,8 @@ async fn an_apply_costs_few_writes_for_each_change_and_no_reads_for_what_stays()
 #[tokio::test]
 async fn state_elsewhere_is_refused_before_anything_is_written() {
     let fixture = fixture("terraform {\n  backend \"s3\" {}\n}\n");
-    let (source, _) = source::from_directory(&*fixture.files, Modules::All);
+    let (source, _) =
+        source::read(&LoadInputs::new(&*fixture.files), Modules::All, Queries::Ignored);
     let refused = crate::plan::plan(&fixture.context, to_plan(source), PlanKind::Ordinary).await;
     assert!(matches!(refused, Err(RunError::ExistingState(_))));
     assert_eq!(fixture.keys("").await, 0);

@@ -27,6 +27,7 @@ use handlers::refresh::RefreshSettings;
 use interrupts::Interrupts;
 use jiff::SignedDuration;
 use language::files::Memory;
+use language::module::{LoadInputs, Queries};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -451,7 +452,8 @@ impl Scenario {
 }
 
 pub(crate) fn read_source(context: &handlers::OperationContext) -> Result<Source, String> {
-    let (source, diagnostics) = source::from_directory(&*context.environment.files, Modules::All);
+    let (source, diagnostics) =
+        source::read(&LoadInputs::new(&*context.environment.files), Modules::All, Queries::Ignored);
     if diagnostics.has_errors() {
         let errors: Vec<String> =
             diagnostics.iter().map(|diagnostic| diagnostic.summary.clone()).collect();

@@ -2,8 +2,8 @@
 //! plan.
 
 use super::fields::{CREATE, CreateIntent, DESTINATION};
+use super::upgrade;
 use super::{Claim, Destination, UnknownFields};
-use crate::record_format::upgrade;
 use serde_json::Value as Json;
 
 /// The details of a call in flight.
@@ -38,7 +38,7 @@ impl Claim {
         {
             return details;
         }
-        upgrade::details_from_key(stored)
+        CallDetails { destination: None, create: Some(upgrade::intent_from_key(stored)) }
     }
 
     /// The intent of a create. It is empty if the claim has none.

@@ -19,6 +19,7 @@ mod path;
 mod plan_key;
 pub mod transaction;
 mod turn;
+pub mod upgrade;
 mod workspace;
 
 pub use call_details::CallDetails;

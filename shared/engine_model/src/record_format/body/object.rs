@@ -1,8 +1,7 @@
-use super::{BodyError, PathBody};
+use super::{BodyError, ObjectMarks, PathBody};
 use crate::hashing::HashMap;
 use crate::object::concealment::HiddenPaths;
 use crate::object::{ObjectStatus, StoredIdentity, StoredObject};
-use crate::record_format::upgrade;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use records::Key;
@@ -60,7 +59,10 @@ impl Serialize for ObjectBody {
 impl<'de> Deserialize<'de> for ObjectBody {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<ObjectBody, D::Error> {
         let mut body = ObjectBody::deserialize(deserializer)?;
-        if upgrade::take_copied_kept_mark(&mut body.sensitive_paths) || body.skip_destroy {
+        // A program that does not know the mark copies it from a claim with the sensitive paths.
+        let marks = ObjectMarks::from(std::mem::take(&mut body.sensitive_paths));
+        body.sensitive_paths = marks.sensitive_paths;
+        if marks.is_kept || body.skip_destroy {
             body.keep();
         }
         Ok(body)

@@ -12,6 +12,7 @@ use engine_model::saved_plan::SavedPlan;
 use engine_model::source::{self, Modules};
 use engine_model::unset::{Arguments, Setting};
 use language::files::Memory;
+use language::module::{LoadInputs, Queries};
 use serde_json::json;
 use server::{KNOWN, MANIFEST, Server, UNKNOWN, UNREAD_IMAGE};
 use std::sync::Arc;
@@ -47,7 +48,8 @@ impl Deployment {
     async fn plan(&self, options: PlanOptions) -> SavedPlan {
         let text = format!("resource \"{}\" \"a\" {{\n{}\n}}", self.ty, self.body);
         let files: Memory = [("main.tf", text.as_str())].into_iter().collect();
-        let (source, diagnostics) = source::from_directory(&files, Modules::All);
+        let (source, diagnostics) =
+            source::read(&LoadInputs::new(&files), Modules::All, Queries::Ignored);
         assert!(diagnostics.is_empty(), "{diagnostics:?}");
         let request = PlanRequest { options, ..to_plan(source) };
         let planned =

@@ -23,6 +23,7 @@ use engine_model::source::{self, Modules};
 use engine_model::transaction_config::TransactionConfig;
 use engine_transaction::estate::Estate;
 use language::files::Memory;
+use language::module::{LoadInputs, Queries};
 use records::{MemoryStore, RecordStore};
 use std::collections::BTreeMap;
 use std::sync::{Arc, MutexGuard};
@@ -80,7 +81,8 @@ impl Fixture {
 
     async fn plan(&mut self, configuration: &str) -> Vec<u8> {
         let files = Arc::new([("main.tf", configuration)].into_iter().collect::<Memory>());
-        let (source, diagnostics) = source::from_directory(&*files, Modules::All);
+        let (source, diagnostics) =
+            source::read(&LoadInputs::new(&*files), Modules::All, Queries::Ignored);
         assert!(diagnostics.is_empty(), "{diagnostics:?}\n{configuration}");
         self.context.environment.files = files;
         let planned =

@@ -22,6 +22,7 @@ use handlers::plan::{PlanKind, PlanRequest};
 use handlers::refresh::RefreshSettings;
 use language::diagnostics::Diagnostics;
 use language::files::Memory;
+use language::module::{LoadInputs, Queries};
 use records::MemoryStore;
 use run_model::deployment::Deployment;
 use run_step::identity::{Identities, needs_fixed_session};
@@ -133,7 +134,12 @@ impl Case {
 
     async fn plan(&self, session: &str) -> (SavedPlan, Diagnostics) {
         let (context, identities) = self.step(self.roles[0], session);
-        let source = source::from_directory(&*context.environment.files, Modules::All).0;
+        let source = source::read(
+            &LoadInputs::new(&*context.environment.files),
+            Modules::All,
+            Queries::Ignored,
+        )
+        .0;
         let configuration = source.configuration.clone();
         let request = PlanRequest {
             source,

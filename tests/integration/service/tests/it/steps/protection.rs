@@ -119,7 +119,7 @@ async fn a_released_stray_that_matches_an_entry_is_named_before_any_work() {
     let run = scene.begin("r1", Mode::Deploy).await;
     let address = "terraform_data.to-production".parse().unwrap();
     let keys = EstateKeys::new("", &run.estate.0).unwrap();
-    let folder = engine_model::record_format::upgrade::stray_folder(&keys, &address);
+    let folder = engine_model::record_format::body::upgrade::stray_folder(&keys, &address);
     let key = records::Key::new(folder + run.run.as_str()).unwrap();
     let stores = scene.environment.stores(&run.estate.0).await.unwrap();
     stores.records.put_if_absent(&key, "{}".into()).await.unwrap();

@@ -22,6 +22,7 @@ use handlers::apply::{ApplyOutcome, ApplyRequest, CallTiming, PlanToApply};
 use handlers::plan::{PlanKind, PlanRequest};
 use handlers::refresh::RefreshSettings;
 use language::files::Memory;
+use language::module::{LoadInputs, Queries};
 use records::{Key, MemoryStore, Method, Record, RecordStore, StoreError};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
@@ -126,7 +127,12 @@ impl Scene {
             locked: BTreeMap::new(),
         };
         let request = PlanRequest {
-            source: source::from_directory(&*context.environment.files, Modules::All).0,
+            source: source::read(
+                &LoadInputs::new(&*context.environment.files),
+                Modules::All,
+                Queries::Ignored,
+            )
+            .0,
             variables: Variables::new(),
             options: PlanOptions::default(),
             new_estate: NewEstate::NotDeclared,

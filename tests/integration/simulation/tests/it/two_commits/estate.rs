@@ -30,6 +30,7 @@ use handlers::plan::{PlanKind, PlanRequest};
 use handlers::refresh::RefreshSettings;
 use handlers::state_edits::edit::Editor;
 use language::files::Memory;
+use language::module::{LoadInputs, Queries};
 use records::{Key, MemoryStore, RecordStore};
 use simulation::dice::Dice;
 use std::collections::BTreeMap;
@@ -258,8 +259,11 @@ impl MemoryEstate {
         commit: Option<SourceCommit>,
     ) -> (SavedPlan, String) {
         let context = self.context(files.iter().map(|(path, text)| (&**path, &**text)).collect());
-        let (source, diagnostics) =
-            source::from_directory(&*context.environment.files, Modules::All);
+        let (source, diagnostics) = source::read(
+            &LoadInputs::new(&*context.environment.files),
+            Modules::All,
+            Queries::Ignored,
+        );
         assert!(!diagnostics.has_errors(), "{files:?}\n{diagnostics:?}");
         let request = PlanRequest {
             source,

@@ -1,11 +1,11 @@
 //! Reads what earlier releases stored in an estate's records.
 
-use super::body::{
-    CallDetails, Candidate, Claim, ClaimState, ClaimedAction, CreateIntent, InstanceBody,
-    ObjectMarks, ObjectStatusBody, PathBody, RecordKind,
+use super::{
+    Candidate, Claim, ClaimState, ClaimedAction, CreateIntent, InstanceBody, ObjectStatusBody,
+    RecordKind,
 };
-use super::key::{EstateKeys, encode};
 use crate::object::{ObjectStatus, StoredObject};
+use crate::record_format::key::{EstateKeys, encode};
 use values::address::ResourceInstance;
 
 /// The prefix that releases before 0.1.4 gave an instance's strays.
@@ -13,18 +13,10 @@ pub fn stray_folder(keys: &EstateKeys, address: &ResourceInstance) -> String {
     format!("{}{}/", keys.all_strays(), encode(&address.to_string()))
 }
 
-/// The details of a claim in which an earlier release stored only the key of a create.
-pub(super) fn details_from_key(key: &serde_json::Value) -> CallDetails {
-    let create = CreateIntent { key: Some(key.clone()), ..CreateIntent::default() };
-    CallDetails { destination: None, create: Some(create) }
-}
-
-/// Removes the mark of a kept object from its sensitive paths, and returns whether it was there. A
-/// release that does not know the mark copies it from a claim or a doubt when it adopts the object.
-pub(super) fn take_copied_kept_mark(sensitive_paths: &mut Vec<PathBody>) -> bool {
-    let marks = ObjectMarks::from(std::mem::take(sensitive_paths));
-    *sensitive_paths = marks.sensitive_paths;
-    marks.is_kept
+/// The intent of a create for which an earlier release stored only the key, in place of the call's
+/// details.
+pub(super) fn intent_from_key(key: &serde_json::Value) -> CreateIntent {
+    CreateIntent { key: Some(key.clone()), ..CreateIntent::default() }
 }
 
 impl Claim {
