@@ -297,7 +297,7 @@ impl Container {
 }
 
 /// One response to a request for a list of blobs.
-#[derive(Debug, Default, PartialEq)]
+#[derive(Default)]
 struct ListingPage {
     names: Vec<String>,
     next_marker: Option<String>,
@@ -320,32 +320,5 @@ impl ListingPage {
                 _ => {}
             }
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::ListingPage;
-
-    #[test]
-    fn a_listing_has_names_and_a_marker() {
-        let xml = "\u{feff}<?xml version=\"1.0\" encoding=\"utf-8\"?><EnumerationResults><Blobs>\
-            <Blob><Name>a &amp;lt; é&#x21;</Name><Properties/></Blob><Blob><Name>b</Name></Blob>\
-            </Blobs><NextMarker>2!&gt;</NextMarker></EnumerationResults>";
-        let page = ListingPage::parse(xml).unwrap();
-        assert_eq!(page.names, ["a &lt; é!", "b"]);
-        assert_eq!(page.next_marker.as_deref(), Some("2!>"));
-    }
-
-    #[test]
-    fn the_last_page_has_an_empty_marker() {
-        for xml in ["<NextMarker/>", "<NextMarker></NextMarker>"] {
-            assert_eq!(ListingPage::parse(xml).unwrap(), ListingPage::default());
-        }
-    }
-
-    #[test]
-    fn an_incomplete_name_is_an_error() {
-        assert!(ListingPage::parse("<Blobs><Blob><Name>ne").is_err());
     }
 }

@@ -144,3 +144,20 @@ async fn a_key_names_the_blob_that_terraform_wrote() {
         assert_eq!(scene.request("GET ").uri().path(), path);
     }
 }
+
+#[tokio::test]
+async fn workspaces_come_from_every_page_of_a_listing() {
+    let scene = scene();
+    let first = "\u{feff}<?xml version=\"1.0\" encoding=\"utf-8\"?><EnumerationResults><Blobs>\
+        <Blob><Name>netenv:a&amp;lt;é&#x21;</Name><Properties/></Blob></Blobs>\
+        <NextMarker>&#x32;</NextMarker></EnumerationResults>";
+    scene.respond("comp=list", 200, first);
+    scene.respond("marker=2", 200, "<Name>netenv:b</Name><NextMarker></NextMarker>");
+    let reader = scene.reader(&[("ARM_ACCESS_KEY", "a2V5")]);
+    let workspaces = reader.workspaces(&backend(json!({}))).await.unwrap();
+    assert_eq!(Vec::from_iter(workspaces), ["a&lt;é!", "b"]);
+
+    scene.respond("marker=2", 200, "<Blobs><Blob><Name>netenv:");
+    let error = reader.workspaces(&backend(json!({}))).await.unwrap_err();
+    assert!(error.to_string().contains("the list of blobs is not valid XML"), "{error}");
+}
