@@ -9,8 +9,9 @@ use engine_model::saved_plan::SavedPlan;
 use engine_model::verdict::{RejectCode, Verdict};
 use std::collections::HashSet;
 use std::sync::Arc;
+use values::quote::shell_word;
 use values::remedy::{self, Audience, Remedy};
-use views::product::{COMMAND, shell_word};
+use views::product::COMMAND;
 
 /// The options of this invocation that a recommended command repeats.
 #[derive(Clone, Debug, Default)]

@@ -10,8 +10,8 @@ use crate::repository::Relation;
 use engine_model::state::existing_state::{DEFAULT_WORKSPACE, NewEstate};
 use engine_transaction::estate::Owner;
 use project_settings::workspace::estate_of;
+use values::quote::shell_word;
 use values::remedy::PLUMB;
-use views::product::shell_word;
 
 /// The caller's use of the state, which decides how strictly it is checked.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

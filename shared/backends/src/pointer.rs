@@ -12,8 +12,8 @@ use serde::Deserialize;
 use serde_json::json;
 use serde_json::value::{RawValue, to_raw_value};
 use std::collections::BTreeMap;
+use values::quote::shell_word;
 use values::remedy::PLUMB;
-use views::product::shell_word;
 
 /// Identifies the records that have replaced a state. Anyone who can write the state can forge a
 /// pointer, so it is used only to stop a command or to choose among configured stores. The store

@@ -166,10 +166,10 @@ pub enum PackageError {
 impl PackageError {
     /// Whether a retry may succeed. Git failures never count, because git's output does not
     /// reliably give their cause.
-    pub fn may_pass(&self) -> bool {
+    pub fn is_retryable(&self) -> bool {
         match self {
-            PackageError::Folder { source, .. } => source.may_pass(),
-            PackageError::Https(error) => error.may_pass(),
+            PackageError::Folder { source, .. } => source.is_retryable(),
+            PackageError::Https(error) => error.is_retryable(),
             PackageError::Status(status) => is_transient(status.as_u16()),
             PackageError::RateLimited | PackageError::ObjectsUnanswered(_) => true,
             _ => false,

@@ -82,7 +82,7 @@ pub struct ModuleInstallation {
     /// The installation's errors and warnings.
     pub diagnostics: Diagnostics,
     /// Whether all failures were temporary, such as hosts that did not respond.
-    pub may_pass: bool,
+    pub is_retryable: bool,
     /// Diagnostics from parsing the modules' own files.
     pub in_files: Diagnostics,
 }

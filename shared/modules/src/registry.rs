@@ -54,11 +54,11 @@ pub enum RegistryError {
 
 impl RegistryError {
     /// Whether a retry may succeed.
-    pub fn may_pass(&self) -> bool {
+    pub fn is_retryable(&self) -> bool {
         match self {
             RegistryError::Request(error)
             | RegistryError::Discovery(DiscoveryError::Unreachable { source: error, .. }) => {
-                error.may_pass()
+                error.is_retryable()
             }
             RegistryError::Refused { status, .. }
             | RegistryError::Discovery(DiscoveryError::Refused { status, .. }) => {

@@ -120,7 +120,7 @@ impl<'a> Walk<'a> {
         ModuleInstallation {
             manifest: self.manifest,
             diagnostics: self.diagnostics,
-            may_pass: self.temporary_failures > 0 && self.permanent_failures == 0,
+            is_retryable: self.temporary_failures > 0 && self.permanent_failures == 0,
             in_files: self.in_files,
         }
     }
@@ -310,7 +310,7 @@ impl<'a> Walk<'a> {
                     "Failed to retrieve available versions for module \"{name}\" ({call_site}) from {host}: {problem}."
                 ),
             )
-            .retryable(problem.may_pass()),
+            .retryable(problem.is_retryable()),
         })?;
         if !offered.known {
             return Err(error(
@@ -360,7 +360,7 @@ impl<'a> Walk<'a> {
                     "Failed to retrieve a download URL for {module} {version} from {host}: {problem}"
                 ),
             )
-            .retryable(problem.may_pass())
+            .retryable(problem.is_retryable())
         })?;
         self.remote(caller, call, path, &location, kind, Some(version)).await
     }
@@ -402,7 +402,7 @@ impl<'a> Walk<'a> {
                     self.place(call)
                 ),
             )
-            .retryable(problem.may_pass())
+            .retryable(problem.is_retryable())
         })?;
         for link in left_out {
             let detail = format!(

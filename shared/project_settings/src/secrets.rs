@@ -32,8 +32,24 @@ pub struct SecretError {
     pub name: String,
     /// The cause and its remedy.
     pub problem: String,
-    /// Whether a retry may succeed.
-    pub may_pass: bool,
+    pub kind: SecretErrorKind,
+}
+
+impl SecretError {
+    pub fn is_retryable(&self) -> bool {
+        self.kind == SecretErrorKind::Transient
+    }
+}
+
+/// Why a secret cannot be read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SecretErrorKind {
+    /// The identity may not read it.
+    Denied,
+    /// A retry may succeed.
+    Transient,
+    /// It is missing or unusable.
+    Permanent,
 }
 
 /// Reads secrets.

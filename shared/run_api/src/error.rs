@@ -1,6 +1,5 @@
 //! Why a request is refused, and the response that says so.
 
-use super::client::INVALID_SETTINGS;
 use super::{ApiRequest, ApiResponse, LARGEST_UPLOAD};
 use crate::login_error::LoginError;
 use crate::responses::{Refusal, RefusedPlan};
@@ -13,6 +12,11 @@ use run_store::states::RunStateError;
 use state_machine::executions::ExecutionError;
 use vcs::webhook::WebhookError;
 use views::page::{RunPage, Sends, write_refusal_page};
+
+/// The API's error while it cannot use its settings. It has no details, because no caller can be
+/// authorized without them.
+const INVALID_SETTINGS: &str = "the deployment's settings (deployment.toml) are invalid \
+    or missing; run `plumb doctor` to see what is wrong";
 
 /// A request is refused, or cannot be served.
 #[derive(Debug, thiserror::Error)]
@@ -315,7 +319,8 @@ impl ApiError {
         let status = self.status();
         let message = self.message();
         if !request.is_from_browser() {
-            return ApiResponse::json(status, &Refusal { error: message });
+            let invalid_settings = self.is_invalid_settings();
+            return ApiResponse::json(status, &Refusal { error: message, invalid_settings });
         }
         let back = request.run_page();
         let back = back.as_ref().map(|(estate, run)| RunPage { estate, run });

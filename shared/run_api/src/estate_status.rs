@@ -8,8 +8,9 @@ use run_model::plain_status::StatusLabel;
 use run_model::reference::{EstateReference, Mode};
 use run_store::ledger::standing::LedgerView;
 use run_store::summary::{EstateSummary, RunSummary};
+use values::quote::shell_word;
 use views::page::ShownHold;
-use views::product::{COMMAND, shell_word};
+use views::product::COMMAND;
 
 pub(crate) struct EstateFacts<'a> {
     pub(crate) deployment: &'a Deployment,

@@ -110,7 +110,7 @@ pub struct ApiResponse {
 impl ApiResponse {
     /// A response with status 500 and this message.
     pub fn failed(reason: &str) -> ApiResponse {
-        ApiResponse::json(500, &Refusal { error: reason.to_owned() })
+        ApiResponse::json(500, &Refusal { error: reason.to_owned(), invalid_settings: false })
     }
 
     pub(crate) fn json(status: u16, body: &impl serde::Serialize) -> ApiResponse {

@@ -2,9 +2,9 @@
 
 use crate::run::Run;
 use std::sync::Arc;
-use values::quote::shell_quoted;
+use values::quote::{shell_quoted, shell_word};
 use values::remedy::{Audience, Remedy};
-use views::product::{COMMAND, shell_word};
+use views::product::COMMAND;
 
 /// Stands for the address of the API if the deployment has not been given it.
 const UNKNOWN_API: &str = "URL";

@@ -4,8 +4,8 @@ use crate::reference::EstateReference;
 use engine_model::environment::identifiers::RunId;
 use serde::{Deserialize, Serialize};
 use std::fmt;
+use values::quote::shell_word;
 use values::remedy::Remedy;
-use views::product::shell_word;
 use views::short_hash;
 
 /// The most reasons that a warning lists.

@@ -6,7 +6,8 @@ use indexmap::{IndexMap, IndexSet};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt;
-use views::product::{COMMAND, shell_word};
+use values::quote::shell_word;
+use views::product::COMMAND;
 
 /// The most causes that are named.
 const MAX_CAUSES: usize = 3;

@@ -96,7 +96,7 @@ impl RepositoryError {
     /// Whether a retry may succeed.
     pub fn is_retryable(&self) -> bool {
         match self {
-            RepositoryError::Secret(error) => error.may_pass,
+            RepositoryError::Secret(error) => error.is_retryable(),
             RepositoryError::App(error) | RepositoryError::Host(error) => error.is_retryable(),
             _ => false,
         }

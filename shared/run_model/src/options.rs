@@ -13,7 +13,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use values::address::ResourceInstance;
-use views::product::shell_word;
+use values::quote::shell_word;
 
 /// The maximum size of a run's options as JSON, in bytes. They are copied into the run's stored
 /// request, pull request comments and the journal.

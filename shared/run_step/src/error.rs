@@ -180,9 +180,11 @@ impl StepError {
                 FunctionEnvironmentError::Estate(error) => is_transient_estate_error(error),
                 FunctionEnvironmentError::Mirror(MirrorError::Store(error)) => is_transient(error),
                 FunctionEnvironmentError::Mirror(MirrorError::Unavailable(_)) => true,
-                FunctionEnvironmentError::Stores(StoresError::Eks { may_pass, .. }) => *may_pass,
-                FunctionEnvironmentError::Secret(error) => error.may_pass,
-                FunctionEnvironmentError::Role(error) => error.may_pass,
+                FunctionEnvironmentError::Stores(StoresError::Eks { is_retryable, .. }) => {
+                    *is_retryable
+                }
+                FunctionEnvironmentError::Secret(error) => error.is_retryable(),
+                FunctionEnvironmentError::Role(error) => error.is_retryable,
                 _ => false,
             },
             StepError::State(RunStateError::Store(error)) => is_transient(error),

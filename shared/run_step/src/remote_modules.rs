@@ -45,7 +45,7 @@ pub async fn install(
     };
     let installed =
         installer.install(Arc::new(module), sources, inputs, manifest, &mut Unobserved).await;
-    if installed.may_pass {
+    if installed.is_retryable {
         let texts: Vec<_> = installed
             .diagnostics
             .iter()

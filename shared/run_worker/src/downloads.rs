@@ -84,7 +84,7 @@ impl Downloads {
                 "the unit's source {} cannot be downloaded: {error}. For a private repository, set {GITHUB_TOKEN} in the estate's `environment` in deployment.toml",
                 modules::masked(source)
             );
-            if error.may_pass() { StepError::Modules(text) } else { StepError::Preparation(text) }
+            if error.is_retryable() { StepError::Modules(text) } else { StepError::Preparation(text) }
         })?;
         Ok(Some(format!("{}//{}", copy.display(), remote.subdirectory)))
     }

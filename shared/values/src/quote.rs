@@ -33,6 +33,12 @@ pub fn shell_quoted(word: &impl std::fmt::Display) -> String {
     format!("'{}'", word.to_string().replace('\'', r"'\''"))
 }
 
+/// Quotes a word for a shell, if necessary.
+pub fn shell_word(word: &str) -> String {
+    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_./:@=+,".contains(&byte);
+    if !word.is_empty() && word.bytes().all(plain) { word.to_owned() } else { shell_quoted(&word) }
+}
+
 /// Encodes text as one segment of a URL's path or one value of its query. Everything except RFC
 /// 3986's unreserved characters is escaped.
 pub fn percent_encoded(text: &str) -> String {

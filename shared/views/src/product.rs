@@ -9,16 +9,6 @@ pub const COMMAND: &str = "plumb";
 /// The version of Terraform whose formats are written, for programs that check it.
 pub const TERRAFORM_VERSION: &str = language::version::COMPATIBLE_TERRAFORM_VERSION;
 
-/// Quotes a word for a shell, if necessary.
-pub fn shell_word(word: &str) -> String {
-    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_./:@=+,".contains(&byte);
-    if !word.is_empty() && word.bytes().all(plain) {
-        word.to_owned()
-    } else {
-        values::quote::shell_quoted(&word)
-    }
-}
-
 /// An estate's applied commit and its number of unapplied commits: `1a2b3c4, 2 commits behind`.
 /// `None` if neither is known.
 pub fn standing_line(applied: Option<&str>, title: Option<&str>, behind: usize) -> Option<String> {

@@ -11,9 +11,9 @@ use engine_model::saved_plan::{SavedPlanError, UnverifiedPlan};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::source::Sources;
 use std::io::Write;
+use values::quote::shell_word;
 use values::remedy::PLUMB;
 use views::page::{PageOptions, run_file_page};
-use views::product::shell_word;
 use views::run_report::{Fact, NextStep, PlanReport, RunReport, write_summary};
 use views::{ShownState, plan_text, sets, shown_plan, state_json, state_text};
 

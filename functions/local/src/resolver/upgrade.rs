@@ -7,8 +7,8 @@ use backends::resolver::{Claim, Resolution, RootModule};
 use backends::terraform::estate_backend;
 use language::diagnostics::Diagnostic;
 use language::files::Disk;
+use values::quote::shell_word;
 use values::remedy::PLUMB;
-use views::product::shell_word;
 
 impl Session {
     /// The error for an unlisted directory without records, if it has some under the inherited

@@ -34,7 +34,7 @@ pub struct RoleError {
     /// The cause and its remedy.
     pub problem: String,
     /// Whether a retry may succeed.
-    pub may_pass: bool,
+    pub is_retryable: bool,
 }
 
 /// Temporary credentials of a role.
@@ -89,7 +89,7 @@ impl AssumedRole {
         let tags = tags.iter().filter_map(tag).collect();
         let mut request = SessionRequest { own, clock, role: role.to_owned(), name, tags };
         let first = match request.send().await {
-            Err(error) if !error.may_pass && !request.tags.is_empty() => {
+            Err(error) if !error.is_retryable && !request.tags.is_empty() => {
                 request.tags.clear();
                 request.send().await?
             }
@@ -142,7 +142,8 @@ impl SessionRequest {
     }
 
     async fn send(&self) -> Result<Session, RoleError> {
-        let failed = |problem, may_pass| RoleError { role: self.role.clone(), problem, may_pass };
+        let failed =
+            |problem, is_retryable| RoleError { role: self.role.clone(), problem, is_retryable };
         let expires = self.clock.seconds() + i64::from(SESSION);
         let request = Client::new(&self.own.aws(None).await)
             .assume_role()

@@ -50,7 +50,7 @@ impl AwsRequestError {
     pub fn is_retryable(&self) -> bool {
         match self {
             AwsRequestError::Missing(_) | AwsRequestError::Invalid(_) => false,
-            AwsRequestError::Https(error) => error.may_pass(),
+            AwsRequestError::Https(error) => error.is_retryable(),
             AwsRequestError::Refused { status, code } => is_retryable(*status, code),
         }
     }

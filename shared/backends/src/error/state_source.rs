@@ -3,8 +3,8 @@
 use crate::pointer::Pointer;
 use crate::terraform::BackendError;
 use engine_model::state::backend_location::BackendLocation;
+use values::quote::shell_word;
 use values::remedy::{PLUMB, Remedy};
-use views::product::shell_word;
 
 /// A command would use the wrong state.
 #[derive(Debug, thiserror::Error)]

@@ -29,7 +29,7 @@ pub(super) async fn connect(
     let failed = |error: AwsRequestError| StoresError::Eks {
         cluster: name.to_owned(),
         problem: error.to_string(),
-        may_pass: error.is_retryable(),
+        is_retryable: error.is_retryable(),
     };
     let eks = AwsService::new(sdk, "eks", Some(region)).map_err(failed)?;
     let request = Request::get(eks.url(&format!("/clusters/{name}")));

@@ -87,7 +87,7 @@ pub enum StoresError {
         cluster: String,
         problem: String,
         /// Whether a retry may succeed.
-        may_pass: bool,
+        is_retryable: bool,
     },
     /// `allow_insecure` names something that cannot be waived.
     #[error("{0}. Correct allow_insecure in plumb.toml")]

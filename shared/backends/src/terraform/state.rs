@@ -7,7 +7,8 @@ use engine_model::environment::clock::Clock;
 use engine_model::environment::random::Random;
 use serde_json::{Value as Json, json};
 use std::time::Duration;
-use views::product::{TERRAFORM_VERSION, shell_word};
+use values::quote::shell_word;
+use views::product::TERRAFORM_VERSION;
 
 const LOCK_RETRIES: u32 = 8;
 const RETRY_AFTER: Duration = Duration::from_millis(250);

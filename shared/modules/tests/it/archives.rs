@@ -198,14 +198,14 @@ async fn temporary_failures_are_distinguished_from_permanent_ones() {
         (vec![format!("{url}/busy.zip"), format!("{url}/absent.zip")], false),
         (Vec::new(), false),
     ];
-    for (sources, may_pass) in cases {
+    for (sources, is_retryable) in cases {
         let calls = sources
             .iter()
             .enumerate()
             .map(|(at, source)| format!("module \"m{at}\" {{\n  source = \"{source}\"\n}}\n"));
         let outcome = Fixture::new(&calls.collect::<String>()).install().await;
         assert_eq!(outcome.errors.len(), sources.len(), "{:?}", outcome.errors);
-        assert_eq!(outcome.may_pass, may_pass, "{sources:?}");
+        assert_eq!(outcome.is_retryable, is_retryable, "{sources:?}");
     }
 }
 

@@ -40,7 +40,7 @@ async fn an_object_is_an_archive_and_a_prefix_is_a_folder() {
     );
     let outcome = fixture(&server, "absent").install().await;
     outcome.assert_refused("Failed to download module", "there are no objects under \"absent\"");
-    assert!(!outcome.may_pass);
+    assert!(!outcome.is_retryable);
 }
 
 #[tokio::test]
@@ -50,5 +50,5 @@ async fn a_bucket_that_does_not_answer_may_in_a_moment() {
     busy.headers.push(("retry-after", "3600".to_owned()));
     server.intercept(move |_| Some(busy.clone()));
     let outcome = fixture(&server, "modules/m.zip").install().await;
-    assert!(outcome.may_pass, "{:?}", outcome.errors);
+    assert!(outcome.is_retryable, "{:?}", outcome.errors);
 }

@@ -29,7 +29,7 @@ pub(super) struct Outcome {
     pub(super) errors: Vec<String>,
     pub(super) warnings: Vec<String>,
     pub(super) manifest: String,
-    pub(super) may_pass: bool,
+    pub(super) is_retryable: bool,
 }
 
 impl Outcome {
@@ -116,7 +116,7 @@ impl Fixture {
             errors: Vec::new(),
             warnings: Vec::new(),
             manifest: installed.manifest.to_json(),
-            may_pass: installed.may_pass,
+            is_retryable: installed.is_retryable,
         };
         let all_diagnostics = diagnostics.iter().chain(installed.diagnostics.iter());
         for diagnostic in all_diagnostics.chain(installed.in_files.iter()) {

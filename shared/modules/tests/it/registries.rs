@@ -182,7 +182,7 @@ async fn what_the_registry_does_not_give_is_said_as_terraform_says_it() {
     for (source, version, expected) in cases {
         let outcome = fixture(&server, source, version).install().await;
         assert_eq!(outcome.errors, [expected], "{source} {version}");
-        assert_eq!(outcome.may_pass, source == "acme/broken/aws", "{source} {version}");
+        assert_eq!(outcome.is_retryable, source == "acme/broken/aws", "{source} {version}");
     }
     let outcome = fixture(&server, "acme/net/aws", "2.0.0-beta1").install().await;
     outcome.assert_refused("Error accessing remote module registry", "refers to the machine");

@@ -41,7 +41,7 @@ pub enum HttpsError {
 
 impl HttpsError {
     /// Whether the same request may succeed in a moment.
-    pub fn may_pass(&self) -> bool {
+    pub fn is_retryable(&self) -> bool {
         matches!(
             self,
             HttpsError::TimedOut(..) | HttpsError::Unreachable(..) | HttpsError::BrokenOff(..)
@@ -52,7 +52,7 @@ impl HttpsError {
     pub fn transient(&self) -> Option<Transient> {
         let is_lasting =
             matches!(self, HttpsError::Unreachable(_, cause) if is_untrusted(&**cause));
-        (self.may_pass() && !is_lasting).then_some(Transient::NO_RESPONSE)
+        (self.is_retryable() && !is_lasting).then_some(Transient::NO_RESPONSE)
     }
 }
 

@@ -22,8 +22,8 @@ pub enum RequestError {
 
 impl RequestError {
     /// Whether the same request may succeed in a moment.
-    pub fn may_pass(&self) -> bool {
-        matches!(self, RequestError::Https(error) if error.may_pass())
+    pub fn is_retryable(&self) -> bool {
+        matches!(self, RequestError::Https(error) if error.is_retryable())
     }
 }
 

@@ -1,6 +1,7 @@
 //! Builds the AWS CLI commands for remedies, complete and quoted for a POSIX shell.
 
 use super::settings::S3Settings;
+use values::quote::shell_word;
 
 /// The bucket that commands are for, and how to reach it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -29,12 +30,12 @@ impl Commands {
     /// Builds an `aws s3api` command for the bucket.
     #[must_use]
     pub fn s3api(&self, operation: &str, arguments: &str) -> String {
-        let mut command = format!("aws s3api {operation} --bucket {}", quote(&self.bucket));
+        let mut command = format!("aws s3api {operation} --bucket {}", shell_word(&self.bucket));
         for (option, value) in
             [("--expected-bucket-owner", &self.owner), ("--endpoint-url", &self.endpoint)]
         {
             if let Some(value) = value {
-                command.push_str(&format!(" {option} {}", quote(value)));
+                command.push_str(&format!(" {option} {}", shell_word(value)));
             }
         }
         if !arguments.is_empty() {
@@ -47,7 +48,7 @@ impl Commands {
     /// Builds an `aws kms` command for a key.
     #[must_use]
     pub fn kms(&self, operation: &str, key: &str) -> String {
-        self.kms_quoted(operation, &quote(key), "")
+        self.kms_quoted(operation, &shell_word(key), "")
     }
 
     /// Like `kms`, but with extra arguments, and for a key that is already quoted for the shell.
@@ -55,10 +56,10 @@ impl Commands {
         let mut command = format!("aws kms {operation} --key-id {key}");
         // The command must go to the key's own region, which its ARN names.
         if let Some(region) = region_of(key) {
-            command.push_str(&format!(" --region {}", quote(region)));
+            command.push_str(&format!(" --region {}", shell_word(region)));
         }
         if let Some(endpoint) = &self.kms_endpoint {
-            command.push_str(&format!(" --endpoint-url {}", quote(endpoint)));
+            command.push_str(&format!(" --endpoint-url {}", shell_word(endpoint)));
         }
         if !arguments.is_empty() {
             command.push(' ');
@@ -82,7 +83,7 @@ impl Commands {
     pub(super) fn create_key(&self) -> String {
         let mut command = "aws kms create-key --query KeyMetadata.Arn --output text".to_owned();
         if let Some(endpoint) = &self.kms_endpoint {
-            command.push_str(&format!(" --endpoint-url {}", quote(endpoint)));
+            command.push_str(&format!(" --endpoint-url {}", shell_word(endpoint)));
         }
         command
     }
@@ -115,13 +116,13 @@ pub(super) fn allow(principal: Option<&str>, action: &str, resource: &str) -> St
         "Statement": [{ "Effect": "Allow", "Action": action, "Resource": resource }],
     });
     let name = format!("plumb-{}", action.replace([':', '*'], "-"));
-    let document = quote(&policy.to_string());
+    let document = shell_word(&policy.to_string());
     match principal.and_then(Identity::from_arn) {
         Some(identity) => {
             let (kind, option, of) = identity.words();
             format!(
                 "aws iam put-{kind}-policy {option} {} --policy-name {name} --policy-document {document}",
-                quote(of)
+                shell_word(of)
             )
         }
         None => "aws sts get-caller-identity".to_owned(),
@@ -144,8 +145,8 @@ pub(super) fn grantee(principal: &str) -> Option<String> {
 pub(super) fn policies_of(principal: &str) -> Option<[String; 2]> {
     let (kind, option, name) = Identity::from_arn(principal)?.words();
     Some([
-        format!("aws iam list-attached-{kind}-policies {option} {}", quote(name)),
-        format!("aws iam list-{kind}-policies {option} {}", quote(name)),
+        format!("aws iam list-attached-{kind}-policies {option} {}", shell_word(name)),
+        format!("aws iam list-{kind}-policies {option} {}", shell_word(name)),
     ])
 }
 
@@ -153,10 +154,16 @@ pub(super) fn policies_of(principal: &str) -> Option<[String; 2]> {
 pub(super) fn boundary_of(principal: &str) -> Option<String> {
     Some(match Identity::from_arn(principal)? {
         Identity::Role(role) => {
-            format!("aws iam get-role --role-name {} --query Role.PermissionsBoundary", quote(role))
+            format!(
+                "aws iam get-role --role-name {} --query Role.PermissionsBoundary",
+                shell_word(role)
+            )
         }
         Identity::User(user) => {
-            format!("aws iam get-user --user-name {} --query User.PermissionsBoundary", quote(user))
+            format!(
+                "aws iam get-user --user-name {} --query User.PermissionsBoundary",
+                shell_word(user)
+            )
         }
     })
 }
@@ -186,18 +193,5 @@ impl<'a> Identity<'a> {
             Self::Role(name) => ("role", "--role-name", name),
             Self::User(name) => ("user", "--user-name", name),
         }
-    }
-}
-
-/// Quotes a word for a POSIX shell if necessary.
-pub(super) fn quote(word: &str) -> String {
-    let is_plain = |c: char| {
-        c.is_ascii_alphanumeric()
-            || matches!(c, '-' | '_' | '.' | '/' | ':' | '=' | ',' | '@' | '+')
-    };
-    if !word.is_empty() && word.chars().all(is_plain) {
-        word.to_owned()
-    } else {
-        format!("'{}'", word.replace('\'', r"'\''"))
     }
 }

@@ -1,8 +1,9 @@
 //! Remedies for denials. Each names the policy that caused the denial, and who can change it.
 
-use super::commands::{self, Commands, quote};
+use super::commands::{self, Commands};
 use crate::contract::Remedy;
 use crate::service_refusal::{BlameKind, Denial, PolicyKind};
+use values::quote::shell_word;
 
 /// The remedy for a denial on a bucket or its objects.
 pub(super) fn bucket_remedy(denial: &Denial, commands: &Commands) -> Remedy {
@@ -27,7 +28,7 @@ pub(super) fn bucket_remedy(denial: &Denial, commands: &Commands) -> Remedy {
 /// The remedy for a denial on a KMS key.
 pub(super) fn key_remedy(denial: &Denial, commands: &Commands) -> Remedy {
     let bucket_key = key_of_bucket(commands);
-    let key = denial.resource.as_deref().map_or(bucket_key, quote);
+    let key = denial.resource.as_deref().map_or(bucket_key, shell_word);
     let policy = commands.kms_quoted(
         "get-key-policy",
         &key,
@@ -58,7 +59,7 @@ pub(super) fn key_remedy(denial: &Denial, commands: &Commands) -> Remedy {
                 Some(grantee) if !undisclosed => {
                     let arguments = format!(
                         "--grantee-principal {} --operations GenerateDataKey Decrypt DescribeKey",
-                        quote(&grantee)
+                        shell_word(&grantee)
                     );
                     Remedy::command(advice, commands.kms_quoted("create-grant", &key, &arguments))
                 }
@@ -155,7 +156,7 @@ fn other_remedy(denial: &Denial, service: &str) -> Remedy {
 }
 
 fn policy_versions(arn: &str) -> String {
-    format!("aws iam list-policy-versions --policy-arn {}", quote(arn))
+    format!("aws iam list-policy-versions --policy-arn {}", shell_word(arn))
 }
 
 fn organization_policies(account: Option<&str>, filter: &str) -> String {

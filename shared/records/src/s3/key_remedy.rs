@@ -1,14 +1,15 @@
 //! Remedies for an unusable KMS key. None involves a policy, because this is not a permissions
 //! problem.
 
-use super::commands::{Commands, quote};
+use super::commands::Commands;
 use super::denied_remedy::key_of_bucket;
 use crate::contract::Remedy;
 use crate::service_refusal::KeyProblem;
+use values::quote::shell_word;
 
 /// The remedy for an unusable key. If `key` is `None`, the commands look up the bucket's key.
 pub(super) fn remedy(key: Option<&str>, problem: &KeyProblem, commands: &Commands) -> Remedy {
-    let key = &key.map_or_else(|| key_of_bucket(commands), quote);
+    let key = &key.map_or_else(|| key_of_bucket(commands), shell_word);
     let kms = |operation: &str, arguments: &str| commands.kms_quoted(operation, key, arguments);
     match problem {
         KeyProblem::Disabled => Remedy::command(

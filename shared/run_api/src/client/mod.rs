@@ -24,10 +24,6 @@ use url::form_urlencoded::byte_serialize;
 const SERVICE: &str = "execute-api";
 /// The size limit of a response, in bytes. The largest responses hold a run's text.
 const MAX_RESPONSE_BYTES: u64 = 64 << 20;
-/// The API's error while it cannot use its settings. It has no details, because no caller can be
-/// authorized without them.
-pub(crate) const INVALID_SETTINGS: &str = "the deployment's settings (deployment.toml) are invalid \
-    or missing; run `plumb doctor` to see what is wrong";
 
 /// How requests are authenticated.
 pub enum Authorization {
@@ -72,6 +68,8 @@ pub enum RemoteApiError {
         status: StatusCode,
         /// The error message in the response.
         message: String,
+        /// Whether every request is refused until `deployment.toml` is corrected.
+        invalid_settings: bool,
     },
     /// The response is not in the expected format.
     #[error(
@@ -83,14 +81,14 @@ pub enum RemoteApiError {
 impl RemoteApiError {
     /// Whether the deployment refuses every request until its `deployment.toml` is corrected.
     pub fn is_invalid_settings(&self) -> bool {
-        matches!(self, RemoteApiError::Refused { message, .. } if message == INVALID_SETTINGS)
+        matches!(self, RemoteApiError::Refused { invalid_settings: true, .. })
     }
 
     /// Whether the failure is transient. A retry may succeed, but the first request may also have
     /// taken effect.
     pub fn leaves_doubt(&self) -> bool {
         match self {
-            RemoteApiError::Https(error) => error.may_pass(),
+            RemoteApiError::Https(error) => error.is_retryable(),
             RemoteApiError::Refused { status, .. } => {
                 let is_throttled = *status == StatusCode::TOO_MANY_REQUESTS;
                 is_throttled || status.is_server_error() && !self.is_invalid_settings()
@@ -271,11 +269,13 @@ impl RemoteApi {
         let content: Value = serde_json::from_slice(response.body()).unwrap_or_default();
         // The function uses the field `error`, and API Gateway uses `message`.
         let own_error = content["error"].as_str();
+        let invalid_settings = content["invalid_settings"] == true;
         let may_be_throttled = status == StatusCode::TOO_MANY_REQUESTS
             || matches!(status.as_u16(), 500 | 503) && content["message"].is_string();
         let header = |name: &str| response.headers().get(name)?.to_str().ok();
         let reply = match (Transient::from_response(status.as_u16(), None, header), own_error) {
-            (None, _) | (_, Some(INVALID_SETTINGS)) => Reply::Final,
+            (None, _) => Reply::Final,
+            _ if invalid_settings => Reply::Final,
             (_, Some(_)) if status == StatusCode::INTERNAL_SERVER_ERROR => Reply::Final,
             (_, Some(_)) if status == StatusCode::SERVICE_UNAVAILABLE => Reply::Unavailable,
             (Some(response), _) if may_be_throttled || response.retry_after.is_some() => {
@@ -286,7 +286,7 @@ impl RemoteApi {
         let message = own_error.or(content["message"].as_str()).unwrap_or("no error message");
         let address = self.address.clone();
         let message = message.to_owned();
-        (Err(RemoteApiError::Refused { address, status, message }), reply)
+        (Err(RemoteApiError::Refused { address, status, message, invalid_settings }), reply)
     }
 }
 

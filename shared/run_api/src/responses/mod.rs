@@ -36,4 +36,7 @@ use serde::{Deserialize, Serialize};
 pub struct Refusal {
     /// The cause and its remedy, for people.
     pub error: String,
+    /// True while the deployment refuses every request, because it cannot use `deployment.toml`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub invalid_settings: bool,
 }

@@ -52,8 +52,8 @@ pub struct RunView {
     /// The title of its pull request, or else the subject of its commit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "optional")]
-    pub headline: Option<Headline>,
+    #[serde(default, deserialize_with = "optional")]
+    pub headline: Headline,
     /// The estate, stage or override that it waits for, as text for people.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waits_for: Option<String>,
@@ -157,7 +157,7 @@ impl<R: AnyRequest> From<&Run<R>> for RunView {
             plan_digest: plan.map(|plan| plan.plan_digest.clone()),
             commit: request.commit.clone(),
             title: request.title.as_ref().map(ToString::to_string),
-            headline: Some(headline(request)),
+            headline: headline(request),
             waits_for: awaited(state),
             requested: request.requested,
             author: request.author.principal().to_string(),

@@ -16,9 +16,9 @@ use run_step::output::StepOutput;
 use run_step::step::Step;
 use run_store::ledger::branch::{Branch, follower};
 use run_store::states::RunStateError;
+use values::quote::shell_word;
 use values::remedy::Remedy;
 use vcs::repository::{Comparison, Repository};
-use views::product::shell_word;
 
 /// The most attempts to place a commit, if other runs keep moving the ledger meanwhile.
 const ATTEMPTS: u32 = 8;

@@ -84,7 +84,7 @@ async fn download(
     let unavailable = |cause: String| ToolError::new(tool, cause).retryable_if(true);
     let response =
         retrying::download(&*network.https, request, MAX_ARCHIVE_BYTES).await.map_err(|error| {
-            if error.may_pass() {
+            if error.is_retryable() {
                 unavailable(format!("{}: {error}", shown(url)))
             } else {
                 failed(format!("{}: {error}", shown(url)))

@@ -12,7 +12,8 @@ use run_model::runner::StepName;
 use run_model::source::{RevisionName, RunSource};
 use run_model::status::Status;
 use run_store::approval::{Approval, Decision};
-use views::product::{COMMAND, shell_word};
+use values::quote::shell_word;
+use views::product::COMMAND;
 use views::run_report::{Fact, NextStep, PathStep, Progress, RunReport, StepReport, summary_line};
 
 /// The label of the command that approves a plan.

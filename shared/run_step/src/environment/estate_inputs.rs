@@ -21,7 +21,7 @@ use engine_model::environment::identifiers::RunId;
 use engine_model::environment::random::Random;
 use engine_model::record_format::key::EstateName;
 use futures::future::try_join_all;
-use project_settings::secrets::{Secret, SecretError, Secrets};
+use project_settings::secrets::{Secret, SecretError, SecretErrorKind, Secrets};
 use project_settings::workspace::WorkspaceName;
 use providers::Providers;
 use providers::https::{HttpsClient, Proxies};
@@ -463,7 +463,7 @@ impl<'a> InputReader<'a> {
                         "the value is not a JSON object with the key {key:?}; correct the secret \
                          or deployment.toml"
                     ),
-                    may_pass: false,
+                    kind: SecretErrorKind::Permanent,
                 })?,
             Input::Parameter { parameter } => {
                 let sdk = self.function.store_environment.aws(None).await;

@@ -120,12 +120,14 @@ fn matches_lock(archive: &Path, lock: &ProviderLock) -> io::Result<bool> {
 fn classify(error: InstallError) -> MirrorError {
     let is_busy = |status: &http::StatusCode| retries::is_transient(status.as_u16());
     let is_transient = match &error {
-        InstallError::Download { reason: DownloadError::Https(error), .. } => error.may_pass(),
+        InstallError::Download { reason: DownloadError::Https(error), .. } => error.is_retryable(),
         InstallError::Download { reason: DownloadError::Refused { status, .. }, .. } => {
             is_busy(status)
         }
         InstallError::Source { reason, .. } => match &**reason {
-            SourceError::Discovery(DiscoveryError::Unreachable { source, .. }) => source.may_pass(),
+            SourceError::Discovery(DiscoveryError::Unreachable { source, .. }) => {
+                source.is_retryable()
+            }
             SourceError::Discovery(DiscoveryError::Refused { status, .. }) => is_busy(status),
             SourceError::Query { .. } => true,
             _ => false,

@@ -169,7 +169,7 @@ impl Api {
             .body(body)
             .map_err(|error| self.failed(format!("is not a valid API URL: {error}"), Permanent))?;
         self.https.send(request, limit).await.map_err(|error| {
-            let kind = if error.may_pass() { Transient } else { Permanent };
+            let kind = if error.is_retryable() { Transient } else { Permanent };
             self.failed(format!("did not respond: {error}"), kind)
         })
     }

@@ -112,7 +112,7 @@ impl Https for RateLimitedHttps {
                     is_rate_limited(response),
                     response.status().is_server_error(),
                 ),
-                Err(error) => (None, false, error.may_pass()),
+                Err(error) => (None, false, error.is_retryable()),
             };
             // An outage leaves open whether a write had an effect, so only the caller can repeat
             // one.

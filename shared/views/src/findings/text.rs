@@ -2,11 +2,11 @@
 
 use super::repair::Repair;
 use super::{ConfigurationEdit, Finding, FindingKind, QUIET_REASONS, unconfigured};
-use crate::product::shell_word;
 use crate::visible::named;
 use engine_model::environment::clock::moment;
 use engine_model::plan::changes::Action;
 use std::io::{self, Write};
+use values::quote::shell_word;
 use values::remedy::PLUMB;
 
 /// The flags of `plumb submit` that revert its targets, and apply no later commit.

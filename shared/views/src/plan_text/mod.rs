@@ -65,7 +65,7 @@ pub fn write_next_step(
              command to apply:\n    {PLUMB} apply {}",
             // Double quotes, as in Terraform, unless a shell would expand something within them.
             if path.contains(['$', '`', '!', '\\']) {
-                crate::product::shell_word(path)
+                values::quote::shell_word(path)
             } else {
                 crate::diff::quoted(path)
             }

@@ -11,7 +11,8 @@ use run_step::environment::provider_mirror::{MirrorError, mirrored_versions};
 use run_step::environment::provider_sources::ProviderSources;
 use std::collections::BTreeMap;
 use values::address::ProviderAddress;
-use views::product::{COMMAND, shell_word};
+use values::quote::shell_word;
+use views::product::COMMAND;
 
 const AREA: Area = Area::Providers;
 

@@ -4,7 +4,7 @@ use super::findings::{Area, Findings};
 use super::target::Target;
 use crate::session::Session;
 use backends::aws::secrets::read_parameter;
-use project_settings::secrets::SecretError;
+use project_settings::secrets::{SecretError, SecretErrorKind};
 use run_model::deployment::Input;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -60,7 +60,7 @@ pub(super) async fn check(session: &Session, target: &Target, findings: &mut Fin
 
 fn unreadable(error: &SecretError, findings: &mut Findings) {
     // That message is written for a function's role. Here the user's own credentials were denied.
-    if error.problem.contains("function's role") {
+    if error.kind == SecretErrorKind::Denied {
         let message = format!("{} was not checked, because you may not read it.", error.name);
         let fix = "Check that its ARN is in the stack's parameters, or run this command as someone who may read it.";
         return findings.skip(Area::Secrets, message, fix);

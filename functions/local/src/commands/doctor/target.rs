@@ -21,7 +21,8 @@ use run_store::stores::DeploymentStores;
 use std::error::Error;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use views::product::{COMMAND, shell_word};
+use values::quote::shell_word;
+use views::product::COMMAND;
 
 /// The default architecture of a stack.
 const STACK_PLATFORM: &str = "linux_arm64";

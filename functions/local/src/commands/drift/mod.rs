@@ -14,11 +14,11 @@ use crate::invocation::Invocation;
 use crate::session::Session;
 use check::Checked;
 use std::collections::BTreeMap;
+use values::quote::shell_word;
 use values::remedy::PLUMB;
 use views::drift_report::DriftReport;
 use views::findings::{QuietFindings, REVERT_FLAGS};
 use views::page::{PageOptions, write_drift_page};
-use views::product::shell_word;
 
 /// The hidden flag of the process that checks one estate.
 const ONE_ESTATE: &str = "one-estate";

@@ -5,7 +5,8 @@ use crate::session::Session;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use tokio::process::Command;
-use views::product::{COMMAND, shell_word};
+use values::quote::shell_word;
+use views::product::COMMAND;
 
 /// An estate to run a command in.
 pub(super) struct Target {

@@ -1,6 +1,6 @@
 //! The runs of an estate on a deployment, for `plumb runs list`.
 
-use super::output::{headline, parse, show};
+use super::output::{parse, show};
 use super::{api, estate, refused};
 use crate::failure::Failure;
 use crate::flags::Flags;
@@ -47,7 +47,7 @@ impl DeployedRuns {
 
 fn listed(run: &RunView) -> ListedRun {
     let counts = run.counts();
-    let headline = headline(run);
+    let headline = run.headline.clone();
     let status = run.plain_status();
     // Scripts search this table for a status as one word.
     let space = if stdout().is_terminal() { " " } else { "_" };

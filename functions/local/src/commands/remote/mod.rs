@@ -45,7 +45,7 @@ use crate::stores::ProcessStoreEnvironment;
 use crate::whole_file::{self, Readers};
 use backends::StoreEnvironment;
 use engine_model::record_format::key::EstateName;
-use output::{api_name, headline, line, parse, show};
+use output::{api_name, line, parse, show};
 use planning::wait_for_plan;
 use project_settings::secrets::Secret;
 use providers::https::Https;
@@ -181,8 +181,7 @@ async fn confirm_plan(
     let title = format!("Do you want to {verb} this plan?");
     let detail = format!(
         "{}. It is for the estate {}. Only 'yes' will be accepted.",
-        headline(&details.run),
-        details.run.estate
+        details.run.headline, details.run.estate
     );
     let answer = ask(&session.stop, session.reporter.messages, title, detail).await;
     match answer {

@@ -8,7 +8,6 @@ use run_model::status::Status;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use views::headline::Headline;
 use views::visible::named_line;
 
 pub(super) fn parse<T: DeserializeOwned>(response: &Value) -> Result<T, Failure> {
@@ -63,16 +62,7 @@ pub(super) fn api_name(value: impl Serialize) -> String {
 
 /// A one-line summary of a run.
 pub(super) fn line(run: &RunView) -> String {
-    format!("{}  {}: {}\n", run.run, headline(run), run.plain_status())
-}
-
-/// A run's headline. The deployment of an earlier release sends none.
-pub(super) fn headline(run: &RunView) -> Headline {
-    run.headline.clone().unwrap_or_else(|| Headline {
-        what: if run.rollback_of.is_some() { "rollback".to_owned() } else { api_name(&run.mode) },
-        who: run.author.clone(),
-        caution: None,
-    })
+    format!("{}  {}: {}\n", run.run, run.headline, run.plain_status())
 }
 
 /// The status of a run, for a command that has to know whether the run has ended.

@@ -3,7 +3,7 @@
 mod batches;
 
 use super::commit::{estate_query, known_commit};
-use super::output::{columns, headline, parse, show};
+use super::output::{columns, parse, show};
 use super::planning::wait_for_plans;
 use super::{RemoteRun, api, post, refused};
 use crate::environment::ProcessEnvironment;
@@ -97,8 +97,9 @@ fn row(estate: &RolloutEstate) -> [String; 6] {
     let status = run.map_or_else(|| "no run".to_owned(), |run| run.plain_status());
     let approver = early.and_then(|plan| plan.approved_by.as_ref());
     let approval = approver.map(|_| "approved early".to_owned());
-    let notes =
-        Vec::from_iter(run.and_then(|run| headline(run).caution).into_iter().chain(approval));
+    let notes = Vec::from_iter(
+        run.and_then(|run| run.headline.caution.clone()).into_iter().chain(approval),
+    );
     [
         estate.estate.clone(),
         estate.stage.clone().unwrap_or_default(),

@@ -22,7 +22,7 @@ use project_settings::paths::normalize;
 use project_settings::{EstateTable, Project, StoreTable};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use views::product::shell_word;
+use values::quote::shell_word;
 
 /// The estates of the repository, and the `plumb.toml` that defines them.
 pub(super) struct Layout {

@@ -17,7 +17,7 @@ use project_settings::{EstateTable, Project, StoreTable};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-use views::product::shell_word;
+use values::quote::shell_word;
 
 pub(crate) struct LeftBehind<'a> {
     /// The directory of `plumb.toml`.

@@ -10,7 +10,7 @@ use crate::survey::EstateSurvey;
 use backends::terraform::BackendSettings;
 use project_settings::StoreTable;
 use providers::install::Locks;
-use views::product::shell_word;
+use values::quote::shell_word;
 
 pub(super) struct NextSteps<'a> {
     pub(super) layout: &'a Layout,

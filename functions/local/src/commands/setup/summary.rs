@@ -5,7 +5,7 @@ use super::enumeration::first_few;
 use super::layout::Layout;
 use crate::survey::EstateSurvey;
 use project_settings::EstateTable;
-use views::product::shell_word;
+use values::quote::shell_word;
 
 /// How many estates get a line.
 const LISTED: usize = 10;

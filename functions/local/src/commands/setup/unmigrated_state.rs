@@ -18,7 +18,7 @@ use project_settings::{EstateTable, Project, StoreTable};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
-use views::product::shell_word;
+use values::quote::shell_word;
 
 /// A state or records that an estate has on this machine, and not in the project's store.
 pub(crate) enum Unmigrated {

@@ -6,6 +6,7 @@ use async_trait::async_trait;
 use aws_config::{Region, SdkConfig};
 use aws_sdk_secretsmanager::error::{DisplayErrorContext, ProvideErrorMetadata};
 use aws_sdk_secretsmanager::{Client, Config};
+use project_settings::secrets::SecretErrorKind::{Permanent, Transient};
 use project_settings::secrets::{Secret, SecretError, Secrets};
 
 /// Reads secrets from AWS Secrets Manager.
@@ -20,7 +21,7 @@ impl SecretsManager {
 
     /// Reads a secret without trimming whitespace, which may be part of a key or password.
     pub async fn read_exactly(&self, name: &str) -> Result<Secret, SecretError> {
-        let failed = |problem, may_pass| SecretError { name: name.to_owned(), problem, may_pass };
+        let failed = |problem, kind| SecretError { name: name.to_owned(), problem, kind };
         let mut request = self.0.get_secret_value().secret_id(name).customize();
         if let Some(region) = region_of(name) {
             request =
@@ -34,10 +35,10 @@ impl SecretsManager {
             Some(answer) => {
                 refusal(name, answer.status().as_u16(), error.code().unwrap_or_default())
             }
-            None => failed(format!("no response: {}", DisplayErrorContext(&error)), true),
+            None => failed(format!("no response: {}", DisplayErrorContext(&error)), Transient),
         })?;
         let text = answer.secret_string.filter(|text| !text.trim().is_empty());
-        text.map(Secret::new).ok_or_else(|| failed("it has no string value".to_owned(), false))
+        text.map(Secret::new).ok_or_else(|| failed("it has no string value".to_owned(), Permanent))
     }
 }
 

@@ -5,6 +5,7 @@ use crate::aws::request::{AwsRequestError, AwsService};
 use aws_config::SdkConfig;
 use http::Request;
 use http::header::CONTENT_TYPE;
+use project_settings::secrets::SecretErrorKind::{Permanent, Transient};
 use project_settings::secrets::{Secret, SecretError};
 use providers::https::Https;
 use serde_json::json;
@@ -15,7 +16,7 @@ pub async fn read_parameter(
     https: &dyn Https,
     name: &str,
 ) -> Result<Secret, SecretError> {
-    let failed = |problem, may_pass| SecretError { name: name.to_owned(), problem, may_pass };
+    let failed = |problem, kind| SecretError { name: name.to_owned(), problem, kind };
     let answer = async {
         let service = AwsService::new(sdk, "ssm", region_of(name))?;
         let request = Request::post(service.url("/"))
@@ -26,8 +27,9 @@ pub async fn read_parameter(
     };
     let answer = answer.await.map_err(|error| match error {
         AwsRequestError::Refused { status, code } => refusal(name, status, &code),
-        error => failed(error.to_string(), error.is_retryable()),
+        error if error.is_retryable() => failed(error.to_string(), Transient),
+        error => failed(error.to_string(), Permanent),
     })?;
     let text = answer["Parameter"]["Value"].as_str();
-    text.map(Secret::new).ok_or_else(|| failed("it has no string value".to_owned(), false))
+    text.map(Secret::new).ok_or_else(|| failed("it has no string value".to_owned(), Permanent))
 }

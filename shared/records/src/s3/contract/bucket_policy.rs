@@ -1,10 +1,11 @@
 //! Checks that a bucket's policy denies plain HTTP and unconditional writes.
 
 use serde_json::{Value, json};
+use values::quote::shell_word;
 
 use super::Prefixes;
 use crate::contract::{Finding, Remedy, Setting};
-use crate::s3::commands::{Commands, quote};
+use crate::s3::commands::Commands;
 use crate::s3::policy::{BucketPolicy, list, names, resources_cover};
 
 impl BucketPolicy {
@@ -109,7 +110,7 @@ impl BucketPolicy {
         statements.extend(missing);
         document.insert("Statement".to_owned(), Value::from(statements));
         let document = Value::from(document).to_string();
-        commands.s3api("put-bucket-policy", &format!("--policy {}", quote(&document)))
+        commands.s3api("put-bucket-policy", &format!("--policy {}", shell_word(&document)))
     }
 }
 

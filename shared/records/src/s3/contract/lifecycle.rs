@@ -4,10 +4,11 @@ use aws_sdk_s3::types::{
     ExpirationStatus, LifecycleExpiration, LifecycleRule, LifecycleRuleFilter,
 };
 use serde_json::{Value, json};
+use values::quote::shell_word;
 
 use super::Prefixes;
 use crate::contract::{Finding, Remedy, Setting};
-use crate::s3::commands::{Commands, quote};
+use crate::s3::commands::Commands;
 use crate::s3::object_kind::ObjectKind;
 
 /// The retention periods that remedies suggest for old versions and for artifacts.
@@ -377,7 +378,7 @@ fn change(rules: &[Rule], remove: &[&Rule], add: &[Value], commands: &Commands) 
         return if add.is_empty() {
             commands.s3api("delete-bucket-lifecycle", "")
         } else {
-            put(commands, &quote(&json!({ "Rules": add }).to_string()))
+            put(commands, &shell_word(&json!({ "Rules": add }).to_string()))
         };
     }
     // JMESPath: raw strings in single quotes, JSON in backticks.
@@ -393,7 +394,7 @@ fn change(rules: &[Rule], remove: &[&Rule], add: &[Value], commands: &Commands) 
     let query = format!("{{Rules: [{kept}, `{literal}`][]}}");
     let read = commands.s3api(
         "get-bucket-lifecycle-configuration",
-        &format!("--output json --query {}", quote(&query)),
+        &format!("--output json --query {}", shell_word(&query)),
     );
     put(commands, &format!("\"$({read})\""))
 }

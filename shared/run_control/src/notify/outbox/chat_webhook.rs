@@ -20,14 +20,16 @@ pub(super) async fn post(
     payload: &str,
 ) -> Result<(), DeliveryError> {
     let failed = |problem: String, is_transient| DeliveryError::Chat { problem, is_transient };
-    let url =
-        secrets.read(secret).await.map_err(|error| failed(error.to_string(), error.may_pass))?;
+    let url = secrets
+        .read(secret)
+        .await
+        .map_err(|error| failed(error.to_string(), error.is_retryable()))?;
     let invalid =
         || failed("the secret must hold the https:// URL of an incoming webhook".into(), false);
     let request = Request::post(url.expose().trim()).header(CONTENT_TYPE, "application/json");
     let request = request.body(payload.to_owned().into()).map_err(|_| invalid())?;
     let response = https.send(request, RESPONSE).await.map_err(|error| {
-        if error.may_pass() {
+        if error.is_retryable() {
             failed("the webhook did not respond".to_owned(), true)
         } else {
             invalid()

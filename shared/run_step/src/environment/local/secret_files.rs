@@ -2,7 +2,7 @@
 
 use super::owner_file;
 use async_trait::async_trait;
-use project_settings::secrets::{Secret, SecretError, Secrets};
+use project_settings::secrets::{Secret, SecretError, SecretErrorKind, Secrets};
 use records::Key;
 use std::path::PathBuf;
 
@@ -22,8 +22,11 @@ impl SecretFiles {
 #[async_trait]
 impl Secrets for SecretFiles {
     async fn read(&self, name: &str) -> Result<Secret, SecretError> {
-        let refused =
-            |problem: String| SecretError { name: name.to_owned(), problem, may_pass: false };
+        let refused = |problem: String| SecretError {
+            name: name.to_owned(),
+            problem,
+            kind: SecretErrorKind::Permanent,
+        };
         // `Key` refuses names that would lead out of the folder.
         let key = Key::new(name).map_err(|error| refused(error.to_string()))?;
         let path = self.folder.join(key.as_str());

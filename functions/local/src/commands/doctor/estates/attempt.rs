@@ -33,9 +33,9 @@ use run_worker::dry_run::{self, CommitEstates};
 use run_worker::undeclared;
 use std::sync::Arc;
 use tokio::sync::OnceCell;
+use values::quote::shell_word;
 use values::remedy::{self, Audience, Remedy};
 use vcs::repository::Repositories;
-use views::product::shell_word;
 
 /// The result for one estate.
 #[derive(Default)]

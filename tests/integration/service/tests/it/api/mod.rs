@@ -23,7 +23,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use engine_model::environment::identifiers::{PlanId, Principal, RunId};
 use engine_model::record_format::key::EstateName;
-use project_settings::secrets::{Secret, SecretError, Secrets};
+use project_settings::secrets::{Secret, SecretError, SecretErrorKind, Secrets};
 use providers::SchemaCache;
 use providers::plugin::watchdog::WatchdogCommand;
 use records::{Key, PutMode};
@@ -129,7 +129,7 @@ impl Secrets for Vault {
             name => Err(SecretError {
                 name: name.to_owned(),
                 problem: "is not there".to_owned(),
-                may_pass: false,
+                kind: SecretErrorKind::Permanent,
             }),
         }
     }

@@ -108,7 +108,7 @@ impl Team {
             let states = self.scene.environment.run_states().await.unwrap();
             states.read_run(&run.estate, &run.run).await.unwrap()
         });
-        let shown = RunView::from(&request).headline.unwrap();
+        let shown = RunView::from(&request).headline;
         self.oracle.check_title(&waiting, &shown.what);
     }
 
