@@ -2,18 +2,25 @@
 
 use std::fmt;
 use std::ops::Range;
-use std::panic::Location;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use async_trait::async_trait;
 use bytes::Bytes;
 
-use crate::account::{Account, Call};
 use crate::method::Method;
 use crate::{
     ArtifactEntry, ArtifactStore, BulkRead, Entry, Hold, Key, PutMode, Record, RecordStore,
     StoreError, Version,
 };
+
+/// One call to a store.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Call {
+    /// The method that was called.
+    pub method: Method,
+    /// The key, or the prefix for a call that covers many keys.
+    pub target: Arc<str>,
+}
 
 /// How often each method was called, whether it succeeded or not.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -78,20 +85,6 @@ pub struct CountingStore<S> {
     calls: Mutex<Vec<Call>>,
 }
 
-/// A handle to a [`CountingStore`] that labels its calls with a name, and with the source location
-/// at which the handle was created.
-#[derive(Debug)]
-pub struct Accessor<S> {
-    store: Arc<CountingStore<S>>,
-    origin: Origin,
-}
-
-#[derive(Clone, Debug, Default)]
-struct Origin {
-    accessor: Arc<str>,
-    site: Option<&'static Location<'static>>,
-}
-
 impl<S> CountingStore<S> {
     /// Counts the calls of `inner`.
     pub fn new(inner: S) -> Self {
@@ -103,14 +96,6 @@ impl<S> CountingStore<S> {
         &self.inner
     }
 
-    /// Returns a handle whose calls are logged with `name` and the caller's source location.
-    #[must_use]
-    #[track_caller]
-    pub fn accessor(self: &Arc<Self>, name: impl Into<Arc<str>>) -> Accessor<S> {
-        let origin = Origin { accessor: name.into(), site: Some(Location::caller()) };
-        Accessor { store: Arc::clone(self), origin }
-    }
-
     /// Counts the calls since creation or the last [`reset`](Self::reset).
     #[must_use]
     pub fn counts(&self) -> Counts {
@@ -120,8 +105,8 @@ impl<S> CountingStore<S> {
     /// Returns the calls since creation or the last [`reset`](Self::reset), in the order in which
     /// they started.
     #[must_use]
-    pub fn account(&self) -> Account {
-        Account { calls: self.locked().clone() }
+    pub fn calls(&self) -> Vec<Call> {
+        self.locked().clone()
     }
 
     /// Clears the log and returns the counts that it held.
@@ -133,129 +118,14 @@ impl<S> CountingStore<S> {
         self.calls.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn count(&self, method: Method, target: &str, origin: &Origin) -> &S {
-        let accessor = Arc::clone(&origin.accessor);
-        let target = Arc::from(target);
-        let site =
-            origin.site.map_or_else(String::new, |site| format!("{}:{}", site.file(), site.line()));
-        self.locked().push(Call { method, target, accessor, site: site.into() });
-        &self.inner
-    }
-}
-
-impl<S> Accessor<S> {
     fn count(&self, method: Method, target: &str) -> &S {
-        self.store.count(method, target, &self.origin)
+        self.locked().push(Call { method, target: target.into() });
+        &self.inner
     }
 }
 
 #[async_trait]
 impl<S: RecordStore> RecordStore for CountingStore<S> {
-    async fn get(&self, key: &Key) -> Result<Option<Record>, StoreError> {
-        self.count(Method::Get, key.as_str(), &Origin::default()).get(key).await
-    }
-
-    async fn put_if_version(
-        &self,
-        key: &Key,
-        body: Bytes,
-        expected: &Version,
-    ) -> Result<Version, StoreError> {
-        let store = self.count(Method::PutIfVersion, key.as_str(), &Origin::default());
-        store.put_if_version(key, body, expected).await
-    }
-
-    /// Counted as `put_if_version`.
-    async fn put_in_parts(
-        &self,
-        key: &Key,
-        body: Bytes,
-        expected: &Version,
-    ) -> Result<Version, StoreError> {
-        let store = self.count(Method::PutIfVersion, key.as_str(), &Origin::default());
-        store.put_in_parts(key, body, expected).await
-    }
-
-    async fn put_if_absent(&self, key: &Key, body: Bytes) -> Result<Version, StoreError> {
-        self.count(Method::PutIfAbsent, key.as_str(), &Origin::default())
-            .put_if_absent(key, body)
-            .await
-    }
-
-    async fn delete(&self, key: &Key, expected: &Version) -> Result<(), StoreError> {
-        self.count(Method::Delete, key.as_str(), &Origin::default()).delete(key, expected).await
-    }
-
-    async fn list(&self, prefix: &str) -> Result<Vec<Entry>, StoreError> {
-        self.count(Method::List, prefix, &Origin::default()).list(prefix).await
-    }
-
-    async fn list_first(&self, prefix: &str, limit: usize) -> Result<Vec<Entry>, StoreError> {
-        self.count(Method::List, prefix, &Origin::default()).list_first(prefix, limit).await
-    }
-
-    async fn get_all(&self, prefix: &str) -> Result<Vec<(Key, Record)>, StoreError> {
-        self.count(Method::GetAll, prefix, &Origin::default()).get_all(prefix).await
-    }
-
-    async fn try_hold(&self, name: &Key) -> Result<Hold, StoreError> {
-        self.inner.try_hold(name).await
-    }
-
-    fn clock_ahead(&self) -> Option<i64> {
-        self.inner.clock_ahead()
-    }
-
-    fn location(&self) -> String {
-        self.inner.location()
-    }
-
-    fn bulk_read(&self) -> BulkRead {
-        self.inner.bulk_read()
-    }
-
-    fn max_body_size(&self) -> Option<u64> {
-        self.inner.max_body_size()
-    }
-
-    fn check_claim_size(&self, key: &Key, body: &[u8]) -> Result<(), StoreError> {
-        self.inner.check_claim_size(key, body)
-    }
-
-    async fn sweep_leftovers(&self, before: i64) -> Result<usize, StoreError> {
-        self.inner.sweep_leftovers(before).await
-    }
-}
-
-#[async_trait]
-impl<S: ArtifactStore> ArtifactStore for CountingStore<S> {
-    async fn put(&self, key: &Key, content: Bytes, mode: PutMode) -> Result<(), StoreError> {
-        self.count(Method::Put, key.as_str(), &Origin::default()).put(key, content, mode).await
-    }
-
-    async fn get(&self, key: &Key) -> Result<Option<Bytes>, StoreError> {
-        self.count(Method::Get, key.as_str(), &Origin::default()).get(key).await
-    }
-
-    async fn get_range(&self, key: &Key, range: Range<u64>) -> Result<Option<Bytes>, StoreError> {
-        self.count(Method::Get, key.as_str(), &Origin::default()).get_range(key, range).await
-    }
-
-    async fn list(&self, prefix: &str) -> Result<Vec<ArtifactEntry>, StoreError> {
-        self.count(Method::List, prefix, &Origin::default()).list(prefix).await
-    }
-
-    async fn delete(&self, key: &Key) -> Result<(), StoreError> {
-        self.count(Method::Delete, key.as_str(), &Origin::default()).delete(key).await
-    }
-
-    fn location(&self) -> String {
-        self.inner.location()
-    }
-}
-
-#[async_trait]
-impl<S: RecordStore> RecordStore for Accessor<S> {
     async fn get(&self, key: &Key) -> Result<Option<Record>, StoreError> {
         self.count(Method::Get, key.as_str()).get(key).await
     }
@@ -302,36 +172,36 @@ impl<S: RecordStore> RecordStore for Accessor<S> {
     }
 
     async fn try_hold(&self, name: &Key) -> Result<Hold, StoreError> {
-        self.store.inner.try_hold(name).await
-    }
-
-    fn location(&self) -> String {
-        self.store.inner.location()
-    }
-
-    fn bulk_read(&self) -> BulkRead {
-        self.store.inner.bulk_read()
-    }
-
-    fn max_body_size(&self) -> Option<u64> {
-        self.store.inner.max_body_size()
-    }
-
-    fn check_claim_size(&self, key: &Key, body: &[u8]) -> Result<(), StoreError> {
-        self.store.inner.check_claim_size(key, body)
-    }
-
-    async fn sweep_leftovers(&self, before: i64) -> Result<usize, StoreError> {
-        self.store.inner.sweep_leftovers(before).await
+        self.inner.try_hold(name).await
     }
 
     fn clock_ahead(&self) -> Option<i64> {
-        self.store.inner.clock_ahead()
+        self.inner.clock_ahead()
+    }
+
+    fn location(&self) -> String {
+        self.inner.location()
+    }
+
+    fn bulk_read(&self) -> BulkRead {
+        self.inner.bulk_read()
+    }
+
+    fn max_body_size(&self) -> Option<u64> {
+        self.inner.max_body_size()
+    }
+
+    fn check_claim_size(&self, key: &Key, body: &[u8]) -> Result<(), StoreError> {
+        self.inner.check_claim_size(key, body)
+    }
+
+    async fn sweep_leftovers(&self, before: i64) -> Result<usize, StoreError> {
+        self.inner.sweep_leftovers(before).await
     }
 }
 
 #[async_trait]
-impl<S: ArtifactStore> ArtifactStore for Accessor<S> {
+impl<S: ArtifactStore> ArtifactStore for CountingStore<S> {
     async fn put(&self, key: &Key, content: Bytes, mode: PutMode) -> Result<(), StoreError> {
         self.count(Method::Put, key.as_str()).put(key, content, mode).await
     }
@@ -353,6 +223,6 @@ impl<S: ArtifactStore> ArtifactStore for Accessor<S> {
     }
 
     fn location(&self) -> String {
-        self.store.inner.location()
+        self.inner.location()
     }
 }

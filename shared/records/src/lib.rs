@@ -27,7 +27,7 @@
 //!
 //! These stores wrap any other store, including an `Arc<dyn RecordStore>`:
 //!
-//! - [`CountingStore`] logs calls by method, key, caller and call site.
+//! - [`CountingStore`] logs calls by method and key.
 //! - [`testing::ObservedStore`] passes every write to a test, which can drop the response or end
 //!   the process.
 //!
@@ -40,7 +40,6 @@
 
 #![warn(missing_docs)]
 
-mod account;
 mod artifact_store;
 pub mod conformance;
 pub mod contract;
@@ -62,9 +61,8 @@ mod service_refusal;
 pub mod testing;
 mod version;
 
-pub use account::{Account, AccountError, Call};
 pub use artifact_store::{ArtifactEntry, ArtifactStore, PutMode};
-pub use counting::{Accessor, CountingStore, Counts};
+pub use counting::{Call, CountingStore, Counts};
 pub use directory::{DirectoryArtifacts, DirectoryStore, Opening, ProcessLock};
 pub use error::{FileOperation, StoreError};
 pub use file_range::read_file_range;

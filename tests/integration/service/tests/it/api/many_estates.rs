@@ -198,7 +198,7 @@ async fn a_thousand_estates_take_a_handful_of_requests() {
 
     fleet.store.reset();
     fleet.run("e0777", "new", Mode::Deploy, status(Status::WaitingForApproval)).await;
-    let calls = fleet.store.account().calls;
+    let calls = fleet.store.calls();
     let mut writes = calls.iter().filter(|call| call.method.is_write());
     assert!(
         writes.all(|call| call.target.contains("e0777") || call.target.contains("/new")),
@@ -410,7 +410,7 @@ async fn a_scan_of_a_thousand_estates_reads_the_runs_of_a_hundred() {
         requests.contains(&"fail token Cancelled".to_owned()),
         "its summary shows it: {requests:?}"
     );
-    let calls = fleet.store.account().calls;
+    let calls = fleet.store.calls();
     let listed =
         calls.iter().filter(|call| call.method == Method::List && call.target.contains("/recent/"));
     assert_eq!(listed.count(), 100);
