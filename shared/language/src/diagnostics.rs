@@ -76,6 +76,10 @@ pub enum Cause {
     StoreOutage,
     /// A provisioner has failed. The detail may quote its output, in the pieces that it came in.
     Provisioner,
+    /// A required variable of the root module has no value.
+    MissingVariable,
+    /// A provider's process has died or cannot be reached, which fails all its calls.
+    ProviderCrash,
 }
 
 /// The values that a failed expression referred to, already formatted for display.

@@ -5,7 +5,7 @@ use crate::session::Session;
 use crate::whole_file::{self, Readers};
 use crate::working_directory::BackendNote;
 use backends::terraform::BackendSettings;
-use language::diagnostics::Diagnostics;
+use language::diagnostics::{Cause, Diagnostics};
 use language::module::{EarlyScope, Module, Storage};
 use language::source::Sources;
 use language::syntax::parse_json_body;
@@ -146,5 +146,5 @@ fn are_missing_values(errors: &Diagnostics) -> bool {
     errors
         .iter()
         .filter(|error| error.is_error())
-        .all(|error| error.summary == "No value for required variable")
+        .all(|error| error.cause == Some(Cause::MissingVariable))
 }

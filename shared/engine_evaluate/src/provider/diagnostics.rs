@@ -1,7 +1,7 @@
 //! Converts provider errors and warnings to diagnostics with source locations.
 
 use engine_model::hashing::HashSet;
-use language::diagnostics::{Diagnostic, Diagnostics};
+use language::diagnostics::{Cause, Diagnostic, Diagnostics};
 use language::source::Span;
 use language::syntax::ast::Body;
 use providers::{Deferred, Provider, ProviderDiagnostic, ProviderError, Response};
@@ -106,7 +106,6 @@ pub fn not_deferred(deferred: Option<Deferred>) -> Result<(), CallFailure> {
     deferred.map_or(Ok(()), |reason| Err(CallFailure::Deferred(reason)))
 }
 
-const NO_RESPONSE: &str = "Plugin did not respond";
 /// The lines of a crash's detail up to the first line of the plugin's output.
 const LINES_BEFORE_TRACE: usize = 3;
 
@@ -117,7 +116,7 @@ pub(crate) fn without_repeated_crashes(diagnostics: Diagnostics) -> Diagnostics 
     diagnostics
         .into_iter()
         .filter(|diagnostic| {
-            if diagnostic.summary != NO_RESPONSE {
+            if diagnostic.cause != Some(Cause::ProviderCrash) {
                 return true;
             }
             // Processes that crash for one reason have different addresses in the stack trace that
@@ -130,8 +129,9 @@ pub(crate) fn without_repeated_crashes(diagnostics: Diagnostics) -> Diagnostics 
 
 /// The diagnostic for a crash, a transport error or a protocol error.
 pub fn failed_call(error: &ProviderError, span: Option<Span>, address: &str) -> Diagnostic {
+    let has_crashed = matches!(error, ProviderError::Died { .. } | ProviderError::Transport { .. });
     let summary = match error {
-        ProviderError::Died { .. } | ProviderError::Transport { .. } => NO_RESPONSE,
+        _ if has_crashed => "Plugin did not respond",
         ProviderError::Protocol { .. } => "Provider produced invalid object",
         ProviderError::Unsupported { .. } => "Operation not supported by the provider",
         _ => "Provider call failed",
@@ -143,7 +143,8 @@ pub fn failed_call(error: &ProviderError, span: Option<Span>, address: &str) -> 
         ),
         _ => error.to_string(),
     };
-    let diagnostic = Diagnostic::error(summary, detail.trim_end()).for_address(address);
+    let mut diagnostic = Diagnostic::error(summary, detail.trim_end()).for_address(address);
+    diagnostic.cause = has_crashed.then_some(Cause::ProviderCrash);
     match span {
         Some(span) => diagnostic.at(span),
         None => diagnostic,

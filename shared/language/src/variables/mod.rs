@@ -22,7 +22,7 @@ use crate::syntax::ast::Expression;
 
 pub use declaration::{CheckRule, Deprecation, TextForm, Variable, Variables};
 pub use files::given_values;
-pub use resolve::{Resolved, final_value};
+pub use resolve::{HOW_TO_SET, Resolved, final_value};
 pub use rule_validation::{validate_check_rule, validate_output_rule, validate_resource_rule};
 pub use rules::{
     RuleOutcome, RuleWords, check_variable, condition_detail, evaluate_assertion, evaluate_rule,

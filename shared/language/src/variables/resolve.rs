@@ -8,10 +8,14 @@ use values::{Marks, Value};
 use super::{
     Content, GivenValue, InputValue, RootValues, TextForm, ValueSource, Variable, Variables,
 };
-use crate::diagnostics::{Diagnostic, Diagnostics};
+use crate::diagnostics::{Cause, Diagnostic, Diagnostics};
 use crate::evaluate::constant;
 use crate::source::Sources;
 use crate::syntax::parse_expression;
+
+/// The end of the error for a missing variable.
+pub const HOW_TO_SET: &str =
+    "Use a -var or -var-file command line argument to provide a value for this variable.";
 
 /// The values that were given for a module's variables.
 #[derive(Clone, Debug, Default)]
@@ -133,11 +137,12 @@ impl Resolved {
                 Diagnostic::error(
                     "No value for required variable",
                     format!(
-                        "The root module input variable \"{}\" is not set, and has no default value. Use a -var or -var-file command line argument to provide a value for this variable.",
+                        "The root module input variable \"{}\" is not set, and has no default value. {HOW_TO_SET}",
                         variable.name
                     ),
                 )
                 .at(variable.span)
+                .because(Cause::MissingVariable)
             })
             .collect()
     }

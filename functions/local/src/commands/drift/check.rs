@@ -16,6 +16,8 @@ use engine_model::state::existing_state::NewEstate;
 use handlers::drift::{Coverage, Question, Suspect, suspects};
 use handlers::plan::{PlanKind, PlanOutcome, PlanRequest};
 use handlers::refresh::{IndexAccess, RefreshSettings};
+use language::diagnostics::Cause;
+use language::variables::HOW_TO_SET;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use views::PlanView;
@@ -122,7 +124,8 @@ fn new_check(session: &Session, outcome: DriftOutcome) -> DriftLook {
 fn without_variable_flags(mut failure: Failure) -> Failure {
     if let Failure::Diagnostics(diagnostics, _) = &mut failure {
         for diagnostic in diagnostics.iter_mut() {
-            if let Some((problem, _)) = diagnostic.detail.split_once("Use a -var or -var-file") {
+            if diagnostic.cause == Some(Cause::MissingVariable) {
+                let problem = diagnostic.detail.trim_end_matches(HOW_TO_SET);
                 diagnostic.detail = format!(
                     "{problem}Set it in the environment as TF_VAR_name, in terraform.tfvars, or in one of the estate's var_files in plumb.toml."
                 );
