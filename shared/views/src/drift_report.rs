@@ -41,7 +41,7 @@ pub struct EstateDrift {
     pub drifted: Vec<DriftedObject>,
     /// Objects that drifted in an earlier check, but no longer do.
     pub recovered: Vec<String>,
-    /// The current findings, most urgent first. Checks by earlier versions have none.
+    /// The current findings, most urgent first. A stored check may lack them.
     #[serde(default)]
     pub findings: Vec<Finding>,
 }

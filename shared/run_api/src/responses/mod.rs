@@ -2,9 +2,8 @@
 //! `functions/api/responses.json` is generated from them. The comments on these types are therefore
 //! part of the API's reference.
 //!
-//! A field that an earlier release did not send must have a default, so that the CLI can read that
-//! release's responses. For those of a later release, a field that holds an enum or a stored type
-//! is read through the module `tolerant`.
+//! A deployment is upgraded before its clients, so it may send values that they do not know. A
+//! field that holds an enum or a stored type is therefore read through the module `tolerant`.
 
 mod estates;
 mod resources;
