@@ -1,6 +1,7 @@
 //! The state history: listing, restoring, purging and repairing.
 
 use crate::scene::Scene;
+use crate::setup::{git, repository};
 use crate::stores::{bucket, cluster};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
@@ -395,4 +396,20 @@ fn entries_of_format_1_are_read() {
     for part in ["resources", "outputs", "check_results"] {
         assert_eq!(pulled_content[part], expected[part]);
     }
+}
+
+/// A deployment from a bare repository has no `.git` in its checkout.
+#[test]
+fn the_history_has_the_commit_of_the_repository_that_git_dir_names() {
+    let scene = repository(&[("main.tf", MAIN)]);
+    let commit = git(&scene, &["rev-parse", "HEAD"]);
+    let elsewhere = tempfile::tempdir().unwrap();
+    let git_dir = elsewhere.path().join("repository.git");
+    std::fs::rename(scene.path().join(".git"), &git_dir).unwrap();
+
+    let environment = [("GIT_DIR", git_dir.to_str().unwrap())];
+    assert_eq!(scene.run_with(&["apply", "-auto-approve"], &environment, "").code, 0);
+
+    let history = scene.succeed(&["state", "history"]).stdout;
+    assert!(history.contains(&format!("commit {}", &commit[..12])), "{history}");
 }

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
 use tokio::io::{AsyncRead, AsyncReadExt};
 
-/// Git sets these for its hooks. If inherited, they would point git at the hook's repository.
-const VARIABLES_OF_HOOKS: [&str; 4] =
+/// These describe the repository that the process was started in, as by a hook.
+const REPOSITORY_VARIABLES: [&str; 4] =
     ["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_OBJECT_DIRECTORY"];
 
 /// Git failed or could not be started.
@@ -23,7 +23,7 @@ pub enum GitError {
     TooLong(u64),
 }
 
-/// Git with an environment other than this process's.
+/// Git for another repository than the user's own, such as a module's or a deployment's clone.
 #[derive(Clone, Debug)]
 pub struct Git {
     /// Given only git's name and another `PATH`, the standard library forks, at a cost that grows
@@ -59,7 +59,11 @@ impl Git {
     pub fn command(&self) -> Command {
         let mut command = Command::new(self.program());
         command.env_clear().envs(self.environment.iter().cloned());
-        prepared(command)
+        for name in REPOSITORY_VARIABLES {
+            command.env_remove(name);
+        }
+        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        command
     }
 }
 
@@ -67,21 +71,14 @@ fn is_executable(path: &Path) -> bool {
     path.metadata().is_ok_and(|metadata| metadata.is_file() && metadata.mode() & 0o111 != 0)
 }
 
-fn prepared(mut command: Command) -> Command {
-    for name in VARIABLES_OF_HOOKS {
-        command.env_remove(name);
-    }
-    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    command
-}
-
-/// Runs git with this process's environment, and returns its output without the final newline.
+/// Runs git in the user's checkout, which `GIT_DIR` may name. Returns its output without the final
+/// newline.
 ///
 /// # Errors
 /// If git cannot be started or fails.
 pub fn run(directory: &Path, arguments: &[&str]) -> Result<String, GitError> {
-    let mut command = prepared(Command::new("git"));
-    command.arg("-C").arg(directory).args(arguments);
+    let mut command = Command::new("git");
+    command.arg("-C").arg(directory).args(arguments).stdin(Stdio::null());
     let output = command.output().map_err(GitError::CannotRun)?;
     check(output.status, &output.stderr)?;
     Ok(String::from_utf8_lossy(&output.stdout).trim_end_matches('\n').to_owned())
