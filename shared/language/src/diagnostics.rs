@@ -101,6 +101,13 @@ pub struct FunctionCallNote {
     pub signature: Option<FunctionSignature>,
 }
 
+impl FunctionCallNote {
+    /// The start of the error's detail if the call as a whole has failed.
+    pub(crate) fn failure_prefix(&self) -> String {
+        format!("Call to function {:?} failed: ", self.called_as)
+    }
+}
+
 /// The parameters and return type of a function. Types are in the JSON form of type constraints.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct FunctionSignature {

@@ -13,7 +13,7 @@ use crate::syntax::{json, parse_body, quote};
 
 pub use console::console_text;
 pub use expression::{arguments_text, expression_text, string_literal};
-pub use text::{Layout, render, render_text};
+pub use text::{Layout, render};
 pub use wrapping::wrap;
 pub use wrapping::wrap_prose;
 

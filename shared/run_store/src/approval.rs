@@ -177,27 +177,6 @@ pub enum ApprovalError {
     },
 }
 
-/// Checks that the run is waiting for approval of the plan with this digest, and that an approver
-/// is not an author of the change. Authors may decline. The caller must also check
-/// [`Deployment::permits`].
-///
-/// # Errors
-/// If one of the checks fails, or the estate's ledger cannot be read.
-pub async fn check<'s>(
-    states: &RunStates,
-    deployment: &Deployment,
-    state: &'s Run,
-    decision: Decision,
-    principal: &Principal,
-    plan_digest: &str,
-) -> Result<&'s PlanReference, ApprovalError> {
-    let plan = waiting_plan(state, plan_digest)?;
-    if decision == Decision::Approved {
-        check_author(states, deployment, state, principal).await?;
-    }
-    Ok(plan)
-}
-
 /// The run's plan, if it has this digest and waits for approval.
 pub fn waiting_plan<'s>(
     state: &'s Run,

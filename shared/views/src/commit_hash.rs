@@ -4,3 +4,8 @@
 pub fn short_hash(hash: &str) -> String {
     format!("{hash:.7}")
 }
+
+/// A longer start of a commit's hash, for comments and chat messages, which outlive many commits.
+pub fn lasting_hash(hash: &str) -> String {
+    format!("{hash:.12}")
+}

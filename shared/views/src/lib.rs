@@ -85,7 +85,7 @@ pub mod workspaces;
 pub use activity::Clock;
 pub use checks::checks_json;
 pub use colour::Colour;
-pub use commit_hash::short_hash;
+pub use commit_hash::{lasting_hash, short_hash};
 pub use json::{Escape, Json};
 pub use layout::DEFAULT_WIDTH;
 pub use plan_view::{Import, PlanView, RelevantAttribute};

@@ -1,19 +1,11 @@
 //! Renders the run history of an estate.
 
-use crate::run_table::{ListedRun, write_table};
+use crate::run_table::ListedRun;
 use engine_model::environment::clock::moment;
 use engine_model::record_format::body::{Decided, JournalBody, JournalOutcome, Phase};
 use engine_transaction::estate::RunHistory;
 use serde_json::{Map, Value as Json, json};
 use std::io::{self, Write};
-
-/// Writes one line for each run, oldest first.
-///
-/// # Errors
-/// If the writer fails.
-pub fn write_list(runs: &[RunHistory], out: &mut dyn Write) -> io::Result<()> {
-    write_table(runs.iter().map(listed).collect(), out)
-}
 
 /// Converts a run from the estate's history to a row of `runs list`.
 pub fn listed(run: &RunHistory) -> ListedRun {

@@ -63,22 +63,12 @@ struct SessionRequest {
 }
 
 impl AssumedRole {
-    /// Starts a session named after the run, so that CloudTrail attributes each call to its run.
-    pub async fn assume(
-        own: Arc<dyn StoreEnvironment>,
-        clock: Arc<dyn Clock>,
-        role: &str,
-        run: &RunId,
-    ) -> Result<AssumedRole, RoleError> {
-        AssumedRole::assume_named(own, clock, role, AssumedRole::session_name(run), &[]).await
-    }
-
     pub fn session_name(run: &RunId) -> String {
         format!("plumbline-{run}")
     }
 
     /// Begins a session with this name. It has the tags only if the role allows `sts:TagSession`.
-    pub async fn assume_named(
+    pub async fn assume(
         own: Arc<dyn StoreEnvironment>,
         clock: Arc<dyn Clock>,
         role: &str,

@@ -92,7 +92,14 @@ async fn credentials_are_renewed_before_they_expire_and_need_the_token() {
     let fixture = Arc::new(Fixture { sts: Site::start_plain(), minutes: AtomicI64::new(0) });
     fixture.issue("first");
     let run = RunId::from_stored("r1");
-    let role = AssumedRole::assume(fixture.clone(), fixture.clone(), "writer", &run).await;
+    let role = AssumedRole::assume(
+        fixture.clone(),
+        fixture.clone(),
+        "writer",
+        AssumedRole::session_name(&run),
+        &[],
+    )
+    .await;
     let role = Arc::new(role.unwrap());
     let endpoint = CredentialEndpoint::start(role.clone(), &*fixture).await.unwrap();
     let at_minute = async |minute| {

@@ -63,7 +63,7 @@ pub use graph::skipped_changes_warning;
 pub(crate) use object_keys::record_object_keys;
 pub use options::{ApplyOptions, PollConfig};
 pub(crate) use parents::Parents;
-pub use placement::{TimeBudget, long_calls};
+pub use placement::TimeBudget;
 pub(crate) use renames::warn_of_renames;
 pub(crate) use settling::Settling;
 pub(crate) use takeover::{Takeover, called_provider, settle, settle_without_provider};

@@ -13,9 +13,6 @@ use language::module::Configuration;
 use providers::limits::CallLimit;
 use std::time::Duration;
 
-/// Terraform's default.
-const DEFAULT_PARALLELISM: usize = 10;
-
 /// The time that one invocation has for calls.
 #[derive(Clone, Copy, Debug)]
 pub struct TimeBudget {
@@ -116,23 +113,4 @@ fn slowest_call(calls: Vec<PlannedCall>, estimator: &Estimator) -> Option<LongCa
         .map(|call| (estimator.estimate(&call), call))
         .max_by_key(|(estimate, _)| estimate.duration)?;
     Some(LongCall::new(&call, estimate))
-}
-
-/// The calls of a plan that cannot finish in an invocation of this length, longest first. Calls
-/// that must run in one invocation count as one. It assumes the default parallelism, no targets and
-/// no limits on calls.
-pub fn long_calls(
-    configuration: &Configuration,
-    plan: &Plan,
-    estimator: &Estimator,
-    invocation: Duration,
-) -> Vec<LongCall> {
-    TimeBudget::with_length(invocation, DEFAULT_PARALLELISM).exceeded_by(
-        configuration,
-        plan,
-        &[],
-        estimator,
-        &[],
-        &[],
-    )
 }

@@ -1,7 +1,7 @@
 //! Where the estimate of a call comes from, for types of real providers.
 
 use crate::harness::TestEstate;
-use engine_apply::applying::long_calls;
+use engine_apply::applying::TimeBudget;
 use engine_model::durations::{Estimator, LongCall, RecordedDurations, advice_for_unknown_types};
 use engine_model::plan::PlanMode;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
@@ -62,7 +62,14 @@ impl Change {
         let recorded: RecordedDurations =
             serde_json::from_str(&format!("{{{}}}", self.recorded)).unwrap();
         let estimator = Estimator::new(settings.collect(), recorded);
-        long_calls(&configuration, &plan, &estimator, invocation)
+        TimeBudget::with_length(invocation, 10).exceeded_by(
+            &configuration,
+            &plan,
+            &[],
+            &estimator,
+            &[],
+            &[],
+        )
     }
 
     /// The estimate with its source; empty if it is zero.

@@ -73,11 +73,6 @@ impl Inspection {
         (Inspection { context }, diagnostics)
     }
 
-    /// Evaluates console input. There is no result if the diagnostics have an error.
-    pub fn console(&self, text: &str) -> (Option<ConsoleResult>, Diagnostics) {
-        ModuleConsole { inspection: self, module: ModuleInstance::root() }.evaluate(text)
-    }
-
     /// Stops the providers.
     pub async fn close(self) {
         self.context.pool.close().await;

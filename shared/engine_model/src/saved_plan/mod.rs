@@ -310,10 +310,6 @@ impl AuthenticatedPlan {
     pub fn digest(&self) -> &PlanDigest {
         &self.digest
     }
-    /// Its content.
-    pub fn contents(&self) -> &SavedPlan {
-        &self.plan
-    }
     /// Its content, by value.
     pub fn into_contents(self) -> SavedPlan {
         self.plan

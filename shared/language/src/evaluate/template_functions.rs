@@ -206,7 +206,7 @@ impl Evaluator<'_> {
         let limits = self.refused.take_limits(refused_start..self.refused.len());
         // Only the outermost template adds its location, so the message does not grow with depth.
         let message = |errors: &Diagnostics| match errors.iter().next() {
-            Some(inner) if self.template_depth > 0 => without_call_prefix(&inner.detail).to_owned(),
+            Some(inner) if self.template_depth > 0 => without_call_prefix(inner).to_owned(),
             _ => first_error(scope, errors),
         };
         if !limits.is_empty() {
@@ -246,11 +246,11 @@ fn first_error(scope: &dyn Scope, errors: &Diagnostics) -> String {
     }
 }
 
-/// Strips `Call to function "name" failed: ` from an error's detail.
-fn without_call_prefix(detail: &str) -> &str {
-    let cause =
-        detail.strip_prefix("Call to function ").and_then(|rest| rest.split_once(" failed: "));
-    cause.map_or(detail, |(_, cause)| cause).trim_end_matches('.')
+/// An error's detail, without the name of the function that has failed.
+fn without_call_prefix(error: &Diagnostic) -> &str {
+    let call = error.expression.as_ref().and_then(|expression| expression.function_call.as_ref());
+    let message = call.and_then(|call| error.detail.strip_prefix(&call.failure_prefix()));
+    message.unwrap_or(&error.detail).trim_end_matches('.')
 }
 
 /// Requires the first argument of `templatestring` to be a reference. A literal template does not

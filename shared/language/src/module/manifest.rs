@@ -114,11 +114,6 @@ impl ModuleManifest {
         let at = self.position(&module_key(path)).ok()?;
         self.records.get(at)
     }
-
-    /// All records, sorted by key.
-    pub fn records(&self) -> &[ModuleRecord] {
-        &self.records
-    }
 }
 
 impl ModuleRecord {

@@ -80,11 +80,6 @@ impl ResourceBlock {
         self.repetition.expression().into_iter().chain(key)
     }
 
-    /// `count`, if the block has it.
-    pub fn count(&self) -> Option<&Expression> {
-        self.repetition.count()
-    }
-
     /// `for_each`, if the block has it.
     pub fn for_each(&self) -> Option<&Expression> {
         self.repetition.for_each()

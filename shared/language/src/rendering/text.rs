@@ -19,18 +19,6 @@ pub enum Layout {
     Coloured,
 }
 
-/// A diagnostic in Terraform's layout: coloured with a rule on the left, or plain.
-///
-/// `width` is the number of columns; 0 does not wrap.
-pub fn render_text(
-    diagnostic: &Diagnostic,
-    sources: &Sources,
-    width: usize,
-    color: bool,
-) -> String {
-    render(diagnostic, sources, width, if color { Layout::Coloured } else { Layout::Plain })
-}
-
 /// A diagnostic in the given layout. `width` is the number of columns; 0 does not wrap.
 pub fn render(diagnostic: &Diagnostic, sources: &Sources, width: usize, layout: Layout) -> String {
     let view = view(diagnostic, sources);

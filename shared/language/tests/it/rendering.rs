@@ -1,7 +1,7 @@
 use language::diagnostics::{
     Diagnostic, Diagnostics, FunctionCallNote, FunctionParameter, FunctionSignature,
 };
-use language::rendering::{Layout, render, render_text, to_json, view, wrap};
+use language::rendering::{Layout, render, to_json, view, wrap};
 use language::source::{Sources, Span};
 use language::syntax::parse_body;
 
@@ -18,7 +18,7 @@ fn sample() -> (Sources, Diagnostic) {
 #[test]
 fn plain_text() {
     let (sources, diagnostic) = sample();
-    let text = render_text(&diagnostic, &sources, 40, false);
+    let text = render(&diagnostic, &sources, 40, Layout::Plain);
     assert!(text.starts_with('\n'), "a blank line sets it apart");
     insta::assert_snapshot!(text.trim_start(), @r#"
     Error: Missing item separator
@@ -75,7 +75,7 @@ fn ruled_text_with_values_and_a_call() {
 #[test]
 fn coloured_text_underlines_the_subject() {
     let (sources, diagnostic) = sample();
-    let text = render_text(&diagnostic, &sources, 78, true);
+    let text = render(&diagnostic, &sources, 78, Layout::Coloured);
     insta::assert_snapshot!(text.replace('\x1b', "^"), @r#"
     ^[31m╷^[0m^[0m
     ^[31m│^[0m ^[0m^[1m^[31mError: ^[0m^[0m^[1mMissing item separator^[0m
@@ -142,7 +142,7 @@ fn control_characters_cannot_steer_the_terminal() {
     let file = sources.add("main.tf", "a = \x1b[31m\n".as_bytes());
     let (_, diagnostics) = parse_body(&sources, file);
     for diagnostic in &diagnostics {
-        assert!(!render_text(diagnostic, &sources, 78, false).contains('\x1b'));
+        assert!(!render(diagnostic, &sources, 78, Layout::Plain).contains('\x1b'));
     }
 }
 

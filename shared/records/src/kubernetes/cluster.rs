@@ -273,12 +273,6 @@ impl Cluster {
         &self.server
     }
 
-    /// The namespace of the kubeconfig's context or of the pod, or `default` if there is none.
-    #[must_use]
-    pub fn default_namespace(&self) -> &str {
-        &self.default_namespace
-    }
-
     /// The kubeconfig's credential command, if it has one.
     #[must_use]
     pub fn exec_plugin(&self) -> Option<&ExecPlugin> {

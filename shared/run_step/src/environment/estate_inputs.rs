@@ -114,8 +114,7 @@ impl Session<'_> {
     ) -> Result<Arc<AssumedRole>, RoleError> {
         let process = function.store_environment.clone();
         let clock = function.clock.clone();
-        let assumed =
-            AssumedRole::assume_named(process, clock, role, self.name(), &self.tags()).await?;
+        let assumed = AssumedRole::assume(process, clock, role, self.name(), &self.tags()).await?;
         Ok(Arc::new(assumed))
     }
 

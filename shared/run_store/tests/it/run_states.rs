@@ -234,50 +234,44 @@ fn ada() -> Principal {
 #[tokio::test]
 async fn an_approval_names_the_plan_that_was_looked_at() {
     let (states, _) = states();
-    let deployment = Deployment::parse(DEPLOYMENT).unwrap();
     let state = waiting(&states, "network", Author::Login("grace".into())).await;
     let state = states.verify(state).await.unwrap();
-    let check = async |digest| {
-        let approved = Decision::Approved;
-        approval::check(&states, &deployment, &state, approved, &ada(), digest).await.map(drop)
-    };
-    assert!(check(DIGEST).await.is_ok());
-    assert!(matches!(check("other").await, Err(ApprovalError::OtherPlan { .. })));
-    assert!(matches!(check("").await, Err(ApprovalError::OtherPlan { .. })));
+    let check = |digest| approval::waiting_plan(&state, digest).map(drop);
+    assert!(check(DIGEST).is_ok());
+    assert!(matches!(check("other"), Err(ApprovalError::OtherPlan { .. })));
+    assert!(matches!(check(""), Err(ApprovalError::OtherPlan { .. })));
 }
 
-/// Checks whether `who` may make this decision about a run.
-async fn decide(
+/// Checks whether the principal may approve a run.
+async fn approve(
     states: &RunStates,
     state: &StoredRun,
-    decision: Decision,
     principal: &Principal,
 ) -> Result<(), ApprovalError> {
     let deployment = Deployment::parse(DEPLOYMENT).unwrap();
     let state = states.verify(state.clone()).await?;
-    approval::check(states, &deployment, &state, decision, principal, DIGEST).await.map(drop)
+    approval::waiting_plan(&state, DIGEST)?;
+    approval::check_author(states, &deployment, &state, principal).await
 }
 
 #[tokio::test]
 async fn an_author_does_not_approve_a_change_of_their_own() {
     let (states, _) = states();
     let state = waiting(&states, "network", Author::Login("Ada".into())).await;
-    let refused = decide(&states, &state, Decision::Approved, &ada()).await;
+    let refused = approve(&states, &state, &ada()).await;
     assert!(matches!(refused, Err(ApprovalError::OwnChange { .. })));
-    let declined = decide(&states, &state, Decision::Declined, &ada()).await;
-    assert!(declined.is_ok(), "no harm is done by it");
     // Without a known git login, it cannot be ruled out that the approver is the author.
     let unmapped = Principal::from_stored("arn:aws:sts::111122223333:assumed-role/Deployer/x");
-    let refused = decide(&states, &state, Decision::Approved, &unmapped).await;
+    let refused = approve(&states, &state, &unmapped).await;
     assert!(matches!(refused, Err(ApprovalError::UnmappedApprover { .. })));
 
     let mut own_state = state.clone();
     own_state.request_copy_mut().author = Author::Principal(ada());
-    let refused = decide(&states, &own_state, Decision::Approved, &ada()).await;
+    let refused = approve(&states, &own_state, &ada()).await;
     assert!(matches!(refused, Err(ApprovalError::OwnChange { .. })));
     // An estate's settings can allow authors to approve.
     own_state.estate = estate("service");
-    assert!(decide(&states, &own_state, Decision::Approved, &ada()).await.is_ok());
+    assert!(approve(&states, &own_state, &ada()).await.is_ok());
 }
 
 #[tokio::test]
@@ -285,12 +279,12 @@ async fn who_wrote_a_commit_that_somebody_else_pushed_does_not_approve_it() {
     let (states, _) = states();
     let grace = Author::Login("grace".into());
     let state = waiting(&states, "network", grace.clone()).await;
-    assert!(decide(&states, &state, Decision::Approved, &ada()).await.is_ok());
+    assert!(approve(&states, &state, &ada()).await.is_ok());
     let (states, _) = self::states();
     let authors = ["eve", "ADA"].map(str::to_owned).into();
     begin(&states, NewRun { authors, ..new("r1", "network", grace.clone()) }).await.unwrap();
     let state = waiting(&states, "network", grace).await;
-    let refused = decide(&states, &state, Decision::Approved, &ada()).await;
+    let refused = approve(&states, &state, &ada()).await;
     let Err(ApprovalError::OwnChange { author, .. }) = refused else { panic!("{refused:?}") };
     assert_eq!(author, "ADA");
 }
@@ -325,7 +319,7 @@ async fn nor_who_wrote_what_an_older_push_brought_and_nobody_has_applied() {
         // A newer push is not part of this run's plan.
         clock.advance(60);
         begin(&states, new("r2", "network", by("ada"))).await.unwrap();
-        let decided = decide(&states, &state, Decision::Approved, &ada()).await;
+        let decided = approve(&states, &state, &ada()).await;
         if refused {
             assert!(matches!(decided, Err(ApprovalError::OwnChange { .. })), "{ended}");
         } else {

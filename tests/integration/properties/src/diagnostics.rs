@@ -1,7 +1,7 @@
 //! Checks that diagnostics can be rendered, and that syntax errors point into the source.
 
 use language::diagnostics::Diagnostics;
-use language::rendering::{render_text, to_json};
+use language::rendering::{Layout, render, to_json};
 use language::source::Sources;
 
 /// Only this many diagnostics are rendered, because rendering is the slowest part of a check.
@@ -10,7 +10,7 @@ const SHOWN: usize = 3;
 /// Renders diagnostics as text and as JSON, which must not panic.
 pub(crate) fn can_be_shown(diagnostics: &Diagnostics, sources: &Sources) {
     for diagnostic in diagnostics.iter().take(SHOWN) {
-        render_text(diagnostic, sources, 78, true);
+        render(diagnostic, sources, 78, Layout::Coloured);
         to_json(diagnostic, sources);
     }
 }

@@ -65,7 +65,7 @@ impl Evaluator<'_> {
                 None => (error.at(expression.span), expression),
             }
         } else {
-            let detail = format!("Call to function {:?} failed: {message}.", call.name);
+            let detail = format!("{}{message}.", note.failure_prefix());
             let error = Diagnostic::error("Error in function call", detail);
             (error.at(call.name_span.to(call.open_span)).within(expression.span), expression)
         };

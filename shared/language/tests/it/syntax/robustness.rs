@@ -28,7 +28,12 @@ fn parse_every_way(text: &[u8]) {
     diagnostics.extend(parse_template(&sources, file, text, 0).1);
     diagnostics.extend(parse_traversal(&sources, file, text, 0).1);
     for diagnostic in &diagnostics {
-        language::rendering::render_text(diagnostic, &sources, 78, true);
+        language::rendering::render(
+            diagnostic,
+            &sources,
+            78,
+            language::rendering::Layout::Coloured,
+        );
         language::rendering::to_json(diagnostic, &sources);
     }
 }

@@ -58,7 +58,12 @@ pub(super) fn event_of(state: &Run) -> Option<ChatEvent> {
 impl ChatMessage {
     pub(super) fn for_run(report: &Report, state: &Run) -> ChatMessage {
         let commit = report.commit.as_ref().map(|commit| {
-            format!("Commit {:.12} on {} of {}", commit.sha, commit.branch, commit.repository)
+            format!(
+                "Commit {} on {} of {}",
+                views::lasting_hash(&commit.sha),
+                commit.branch,
+                commit.repository
+            )
         });
         let source = Vec::from_iter(commit);
         let mut lines = vec![format!("Run {}", report.run)];

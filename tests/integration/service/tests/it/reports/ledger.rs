@@ -14,7 +14,7 @@ use run_model::source::{Revision, RevisionName, RunSource};
 use run_model::state::NewRun;
 use run_model::status::Status;
 use run_store::approval;
-use run_store::approval::{ApprovalError, Decision};
+use run_store::approval::ApprovalError;
 use serde_json::{Value, json};
 use state_machine::executions::{ExecutionError, Executions};
 use std::sync::Mutex;
@@ -190,11 +190,10 @@ async fn principals_with_a_login_in_common_are_one_person() {
     let states = environment.run_states().await.unwrap();
     let deployment = environment.deployment().await.unwrap();
     let state = states.verify(state).await.unwrap();
+    approval::waiting_plan(&state, &digest).unwrap();
     for (name, _) in people {
         let principal = Principal::from_stored(name);
-        let checked =
-            approval::check(&states, &deployment, &state, Decision::Approved, &principal, &digest)
-                .await;
+        let checked = approval::check_author(&states, &deployment, &state, &principal).await;
         assert_eq!(
             matches!(checked, Err(ApprovalError::OwnChange { .. })),
             name != "grace",

@@ -11,7 +11,7 @@ use run_model::reference::{Answer, EstateReference, Mode, Outcome, PlanReference
 use run_model::run::StoredRun;
 use run_model::source::{Commit, Revision, RevisionName, RunSource};
 use run_model::status::Status;
-use run_store::approval::{ApprovalError, Decision};
+use run_store::approval::ApprovalError;
 use run_store::{approval, artifact};
 use serde_json::json;
 
@@ -243,6 +243,7 @@ async fn an_author_cannot_approve_after_being_removed_from_the_state() {
     let state = states.read_run(&run.estate, &run.run).await.unwrap();
     let ada = Principal::from_stored("ada");
     let digest = run.plan.unwrap().plan_digest;
-    let checked = approval::check(&states, &deployment, &state, Decision::Approved, &ada, &digest);
+    approval::waiting_plan(&state, &digest).unwrap();
+    let checked = approval::check_author(&states, &deployment, &state, &ada);
     assert!(matches!(checked.await, Err(ApprovalError::OwnChange { .. })));
 }
