@@ -7,7 +7,7 @@ use std::path::Path;
 
 /// The releases whose plans are among the fixtures. Save a new one's with a `[plans]` `expiry` of
 /// 100 years. Those of 50ae709e were given that expiry afterwards, and signed again.
-pub(crate) const RELEASES: [&str; 3] = ["5fbe3a42", "a992cdf4", "50ae709e"];
+pub(crate) const RELEASES: [&str; 4] = ["5fbe3a42", "a992cdf4", "50ae709e", "1033f793"];
 
 /// Gives the estate a fixture's configuration, plans and records.
 pub(crate) fn restore(estate: &Estate, fixture: &str) {
