@@ -9,6 +9,7 @@ fn run() -> Value {
         "run": "r1", "estate": "app", "mode": "rehearse", "kind": "rehearsal", "status": "paused", "added": 1,
         "changes": {"add": 2, "change": 0, "destroy": 0, "import": 0, "invoke": 1},
         "has_changes": true, "plan": "p1", "plan_digest": "d1", "requested": 0, "author": "ada",
+        "headline": {"what": "rehearse", "who": "ada", "team": "platform"},
         "commit": {"repository": "r", "sha": "abcdef0123", "branch": "main", "subject": "Add"},
         "ran_on": [{"step": "rehearse", "compute": "fargate"}],
         "options": {"destroy": true, "exclude": ["a.b"]},
