@@ -17,7 +17,7 @@ pub(crate) struct Invocation {
     pub(crate) directory: Option<PathBuf>,
     /// The value of `-estate`.
     pub(crate) estate: Option<String>,
-    /// Whether `-version` was given before any command.
+    /// Whether `-version` was given. As in Terraform, the command is then `version`.
     pub(crate) version: bool,
     /// Whether `-help` was given, with or without a command.
     pub(crate) help: bool,
@@ -37,12 +37,14 @@ impl Invocation {
             .map(|argument| argument.into_string().map_err(|_| UsageError::NotUtf8))
             .collect::<Result<_, _>>()?;
         let mut invocation = Invocation::default();
+        let mut options = arguments.iter().take_while(|argument| *argument != "--");
+        invocation.version = options.any(|argument| is_version(argument));
         let mut arguments = arguments.into_iter().peekable();
         while let Some(argument) = arguments.next_if(|argument| argument.starts_with('-')) {
             let flag = argument.trim_start_matches('-');
             match flag {
                 "help" | "h" => invocation.help = true,
-                "version" | "v" => invocation.version = true,
+                "version" | "v" if invocation.version => {}
                 "install-autocomplete" | "uninstall-autocomplete" => {
                     invocation.command = vec![flag.to_owned()];
                     return Ok(invocation);
@@ -50,9 +52,14 @@ impl Invocation {
                 _ => match flag.split_once('=') {
                     Some(("chdir", directory)) => invocation.directory = Some(directory.into()),
                     Some(("estate", name)) => invocation.estate = Some(name.into()),
+                    _ if invocation.version => invocation.arguments.push(argument),
                     _ => return Err(UsageError::UnknownGlobal { flag: argument }),
                 },
             }
+        }
+        if invocation.version && arguments.peek().is_none_or(|command| command != "version") {
+            invocation.command.push("version".to_owned());
+            return Ok(invocation);
         }
         let Some(command) = arguments.next() else { return Ok(invocation) };
         let is_group = command_table::is_group(&command);
@@ -68,7 +75,7 @@ impl Invocation {
         for argument in arguments {
             if is_help(&argument) {
                 invocation.help = true;
-            } else {
+            } else if !(invocation.version && is_version(&argument)) {
                 invocation.arguments.push(argument);
             }
         }
@@ -79,6 +86,10 @@ impl Invocation {
     pub(crate) fn name(&self) -> String {
         self.command.join(" ")
     }
+}
+
+fn is_version(argument: &str) -> bool {
+    matches!(argument, "-version" | "--version" | "-v" | "--v")
 }
 
 /// Splits text into words as Terraform splits `TF_CLI_ARGS`. Unlike in a shell, `#` starts no

@@ -71,7 +71,16 @@ fn the_version_is_said_to_people_and_to_programs() {
     let scene = Scene::new(&[]);
     assert!(scene.succeed(&["version"]).stdout.starts_with("Plumbline v"));
     assert!(scene.succeed(&["-version"]).stdout.starts_with("Plumbline v"));
-    assert_eq!(scene.succeed(&["version", "-json"]).json()["terraform_version"], "1.15.5");
+    assert!(scene.succeed(&["apply", "-auto-approve", "-v"]).stdout.starts_with("Plumbline v"));
+    for arguments in [
+        &["version", "-json"][..],
+        &["-version", "-json"],
+        &["-json", "--version"],
+        &["-chdir=.", "-v", "-json"],
+        &["version", "-v", "-json"],
+    ] {
+        assert_eq!(scene.succeed(arguments).json()["terraform_version"], "1.15.5");
+    }
 }
 
 #[test]
