@@ -284,6 +284,16 @@ pub fn name_matches(pattern: &str, name: &str) -> bool {
 
 /// Whether a pattern matches a relative path or a directory above it. `None` if it is malformed.
 pub fn pattern_covers(pattern: &str, path: &Path) -> Option<bool> {
+    Some(!matched_depths(pattern, path)?.is_empty())
+}
+
+/// Whether a pattern matches a whole relative path. A malformed one matches nothing.
+pub fn path_matches(pattern: &str, path: &Path) -> bool {
+    matched_depths(pattern, path).is_some_and(|depths| depths.contains(&path.iter().count()))
+}
+
+/// Each number of a path's first names that a pattern matches. `None` if it is malformed.
+fn matched_depths(pattern: &str, path: &Path) -> Option<Vec<usize>> {
     let names: Vec<_> = path.iter().map(|name| name.to_string_lossy()).collect();
     // Each number of names that the segments so far can match, in ascending order.
     let mut ends: Vec<usize> = vec![0];
@@ -302,7 +312,7 @@ pub fn pattern_covers(pattern: &str, path: &Path) -> Option<bool> {
             Segment::Malformed(_) => return None,
         };
     }
-    Some(!ends.is_empty())
+    Some(ends)
 }
 
 /// Whether Terraform reports a syntax error that follows `items`. It does so only if the name

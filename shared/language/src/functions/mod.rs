@@ -34,7 +34,7 @@ pub(crate) use call::check_arity;
 pub use call::{ArityError, Function, Parameter, ParameterType};
 pub use context::{FunctionContext, Random};
 pub use failure::CallError;
-pub use glob::{name_matches, pattern_covers};
+pub use glob::{name_matches, path_matches, pattern_covers};
 
 use crate::Dialect;
 use std::sync::LazyLock;

@@ -6,6 +6,7 @@ use super::environments::{Environments, EstateSettings};
 use super::names::{name_length_limit, plain_name};
 use engine_model::state::existing_state::DEFAULT_WORKSPACE;
 use language::encoding;
+use language::functions::path_matches;
 use project_settings::Project;
 use project_settings::paths::normalize;
 use serde::Deserialize;
@@ -19,7 +20,7 @@ struct File {
     projects: Option<Vec<AtlantisProject>>,
 }
 
-#[derive(Deserialize)]
+#[derive(Clone, Deserialize)]
 struct AtlantisProject {
     name: Option<String>,
     dir: String,
@@ -28,6 +29,20 @@ struct AtlantisProject {
 }
 
 impl AtlantisProject {
+    /// The root modules that `dir` matches if it is a pattern. Otherwise, or if it matches none,
+    /// `dir` itself.
+    fn directories(&self, root_modules: &[&Path]) -> Vec<PathBuf> {
+        let dir = normalize(Path::new(&self.dir));
+        let mut matched = Vec::new();
+        if self.dir.contains(['*', '?', '[']) {
+            // Unlike `fileset`, Atlantis also negates a class with `!`.
+            let pattern = dir.to_string_lossy().replace("[!", "[^");
+            let matching = root_modules.iter().filter(|module| path_matches(&pattern, module));
+            matched.extend(matching.map(PathBuf::from));
+        }
+        if matched.is_empty() { vec![dir] } else { matched }
+    }
+
     fn workspace(&self) -> &str {
         self.workspace
             .as_deref()
@@ -73,7 +88,7 @@ pub(super) struct Atlantis(BTreeMap<PathBuf, Vec<AtlantisProject>>);
 
 impl Atlantis {
     /// There are no projects without the file. The error is a note for the summary.
-    pub(super) fn read(root: &Path) -> Result<Atlantis, String> {
+    pub(super) fn read(root: &Path, root_modules: &[&Path]) -> Result<Atlantis, String> {
         let mut atlantis = Atlantis::default();
         let Some(name) = FILES.iter().find(|name| root.join(name).is_file()) else {
             return Ok(atlantis);
@@ -85,10 +100,16 @@ impl Atlantis {
         };
         let text = encoding::read_to_string(&root.join(name))
             .map_err(|error| unreadable(error.to_string()))?;
-        let file: File =
-            serde_saphyr::from_str(&text).map_err(|error| unreadable(error.to_string()))?;
+        // All projects may share one anchor. The limits on the expanded document remain.
+        let options = serde_saphyr::options! {
+            budget: serde_saphyr::budget! { enforce_alias_anchor_ratio: false },
+        };
+        let file: File = serde_saphyr::from_str_with_options(&text, options)
+            .map_err(|error| unreadable(error.to_string()))?;
         for project in file.projects.into_iter().flatten() {
-            atlantis.0.entry(normalize(Path::new(&project.dir))).or_default().push(project);
+            for directory in project.directories(root_modules) {
+                atlantis.0.entry(directory).or_default().push(project.clone());
+            }
         }
         Ok(atlantis)
     }
@@ -121,13 +142,19 @@ impl Atlantis {
         }
     }
 
-    /// Names estates after their projects, and returns a note on the names that are left over. An
-    /// estate keeps its name in the `former` project, because its records are stored under it.
+    /// Names estates after their projects, and returns a note on the projects that are left over.
+    /// An estate keeps its name in the `former` project, because its records are stored under it.
     pub(super) fn name(&self, directories: &mut [Directory], former: &Project) -> Option<String> {
         let mut taken: BTreeSet<String> =
             directories.iter().flat_map(Directory::estates).map(|(name, _)| name).collect();
         let mut unused: BTreeSet<&str> =
             self.0.values().flatten().filter_map(|project| project.name.as_deref()).collect();
+        let known: BTreeSet<&PathBuf> =
+            directories.iter().map(|directory| &directory.path).collect();
+        for (_, projects) in self.0.iter().filter(|(path, _)| !known.contains(path)) {
+            let unnamed = projects.iter().filter(|project| project.name.is_none());
+            unused.extend(unnamed.map(|project| project.dir.as_str()));
+        }
         for directory in directories {
             let mut claims = BTreeMap::<Option<String>, Vec<&str>>::new();
             for project in self.0.get(&directory.path).into_iter().flatten() {

@@ -156,7 +156,9 @@ pub(super) async fn directories(
     backends: Option<&BackendReader>,
 ) -> (Vec<Directory>, Vec<String>) {
     let mut notes = Vec::new();
-    let atlantis = Atlantis::read(root).unwrap_or_else(|note| {
+    let root_modules = config_dirs.roots.keys().chain(config_dirs.units.keys());
+    let root_modules = Vec::from_iter(root_modules.map(PathBuf::as_path));
+    let atlantis = Atlantis::read(root, &root_modules).unwrap_or_else(|note| {
         notes.push(note);
         Atlantis::default()
     });

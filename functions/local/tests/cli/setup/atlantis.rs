@@ -55,3 +55,41 @@ fn an_unreadable_file_is_reported_and_an_existing_estate_keeps_its_name() {
     as_ada(&scene, &["setup", "-overwrite=plumb.toml"]);
     assert_eq!(names(&scene), ["network"]);
 }
+
+const WITH_BACKEND: &str = "terraform {\n  backend \"local\" {}\n}\n";
+
+fn workspaces(scene: &Scene) -> Vec<String> {
+    let estates = project(scene).estates.into_values();
+    estates.map(|estate| estate.workspace.unwrap_or_default().to_string()).collect()
+}
+
+#[test]
+fn a_pattern_stands_for_the_root_modules_that_it_matches() {
+    let projects = "
+projects:
+  - {dir: './apps/[!x]*', workspace: blue}
+  - {dir: 'teams/**/db', workspace: green}
+  - {dir: 'gone/*', workspace: red}
+";
+    let roots =
+        ["apps/a/main.tf", "apps/a/inner/main.tf", "apps/x/main.tf", "teams/t/u/db/main.tf"];
+    let mut files = Vec::from(roots.map(|path| (path, WITH_BACKEND)));
+    files.push(("atlantis.yaml", projects));
+    let scene = repository(&files);
+    let printed = as_ada(&scene, &["setup"]).stdout;
+    assert!(printed.contains("covers them: gone/*."), "{printed}");
+    let mut found = workspaces(&scene);
+    found.sort();
+    assert_eq!(found, ["blue", "default", "default", "green"]);
+}
+
+#[test]
+fn any_number_of_projects_can_share_an_anchor() {
+    let mut projects = "projects:\n  - &first {dir: app, workspace: blue}\n".to_owned();
+    for number in 0..300 {
+        projects += &format!("  - {{<<: *first, dir: gone{number}}}\n");
+    }
+    let scene = repository(&[("app/main.tf", WITH_BACKEND), ("atlantis.yaml", &projects)]);
+    as_ada(&scene, &["setup"]);
+    assert_eq!(workspaces(&scene), ["blue"]);
+}
