@@ -6,6 +6,7 @@ mod text;
 mod wrapping;
 
 use serde::Serialize;
+use values::address;
 
 use crate::diagnostics::{Diagnostic, FunctionCallNote, Severity};
 use crate::source::{FileId, OutlineEntry, Position, Sources, Span};
@@ -100,9 +101,9 @@ pub fn view(diagnostic: &Diagnostic, sources: &Sources) -> DiagnosticView {
             Severity::Error => "error",
             Severity::Warning => "warning",
         },
-        summary: diagnostic.summary.clone(),
-        detail: diagnostic.detail.clone(),
-        address: diagnostic.address.clone(),
+        summary: address::shown(&diagnostic.summary),
+        detail: address::shown(&diagnostic.detail),
+        address: diagnostic.address.as_ref().map(address::shown),
         range: diagnostic.subject.map(|subject| range_view(subject, sources)),
         snippet: diagnostic.subject.and_then(|subject| snippet(diagnostic, subject, sources)),
     }

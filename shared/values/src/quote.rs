@@ -73,7 +73,7 @@ pub fn query_decoded(text: &str) -> String {
     percent_decode_str(&text.replace('+', " ")).decode_utf8_lossy().into_owned()
 }
 
-fn is_printable(c: char) -> bool {
+pub(crate) fn is_printable(c: char) -> bool {
     c == '\'' || unicode_normalization::char::is_combining_mark(c) || c.escape_debug().len() == 1
 }
 

@@ -5,6 +5,7 @@ use crate::value_json::index_json;
 use engine_model::checks::{
     BlockResult, CheckResult, CheckResults, CheckStatus, CheckedBlock, CheckedInstance, CheckedName,
 };
+use values::address::shown;
 
 /// The `checks` of plans and states in Terraform's representation, or `None` if there are none.
 pub fn checks_json(results: &CheckResults) -> Option<Json> {
@@ -20,7 +21,7 @@ pub fn checks_json(results: &CheckResults) -> Option<Json> {
     (!blocks.is_empty()).then(|| Json::array(blocks.into_iter().map(|(_, json)| json).collect()))
 }
 
-fn block_json(block: &CheckedBlock, shown: &str, result: &BlockResult) -> Json {
+fn block_json(block: &CheckedBlock, display: &str, result: &BlockResult) -> Json {
     let (kind, name) = match &block.name {
         CheckedName::Variable(name) => ("var", name),
         CheckedName::Resource(resource) => ("resource", &resource.name),
@@ -35,7 +36,7 @@ fn block_json(block: &CheckedBlock, shown: &str, result: &BlockResult) -> Json {
         address.push(("module", Json::string(block.module.to_string())));
     }
     address.push(("name", Json::string(name)));
-    address.push(("to_display", Json::string(shown)));
+    address.push(("to_display", Json::string(display)));
     if let CheckedName::Resource(resource) = &block.name {
         address.push(("type", Json::string(&resource.ty)));
     }
@@ -45,9 +46,9 @@ fn block_json(block: &CheckedBlock, shown: &str, result: &BlockResult) -> Json {
         .iter()
         .flatten()
         .map(|(instance, result)| {
-            let shown = block.address(instance);
-            let json = instance_json(instance, &shown, result);
-            (shown, json)
+            let display = shown(block.address(instance));
+            let json = instance_json(instance, &display, result);
+            (display, json)
         })
         .collect();
     instances.sort_by(|(left, _), (right, _)| left.cmp(right));
@@ -58,15 +59,15 @@ fn block_json(block: &CheckedBlock, shown: &str, result: &BlockResult) -> Json {
     Json::object(fields)
 }
 
-fn instance_json(instance: &CheckedInstance, shown: &str, result: &CheckResult) -> Json {
+fn instance_json(instance: &CheckedInstance, display: &str, result: &CheckResult) -> Json {
     let mut address = Vec::new();
     if let Some(key) = index_json(&instance.key) {
         address.push(("instance_key", key));
     }
     if !instance.module.is_root() {
-        address.push(("module", Json::string(instance.module.to_string())));
+        address.push(("module", Json::string(shown(&instance.module))));
     }
-    address.push(("to_display", Json::string(shown)));
+    address.push(("to_display", Json::string(display)));
     let mut fields = vec![("address", Json::object(address)), ("status", status(result.status))];
     if !result.problems.is_empty() {
         let problem = |text: &String| Json::object([("message", Json::string(text))]);

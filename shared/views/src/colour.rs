@@ -1,5 +1,7 @@
 //! Optional terminal colours.
 
+use values::address::shown;
+
 /// Whether text carries ANSI colours.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum Colour {
@@ -11,7 +13,8 @@ pub enum Colour {
 
 impl Colour {
     /// Replaces `[bold]`, `[red]` and the like in a template, and each `{}` by the next argument.
-    /// Arguments are not interpreted, so that no address is mistaken for a colour.
+    /// Arguments are not interpreted, so that no address is mistaken for a colour. The addresses in
+    /// them are [`shown`].
     ///
     /// Each painted piece ends with a reset of its own, as in Terraform's output.
     pub(crate) fn paint(self, template: &str, arguments: &[&str]) -> String {
@@ -44,7 +47,7 @@ impl Colour {
             out.push_str(&rest[..at]);
             rest = &rest[at..];
             if let Some(after) = rest.strip_prefix("{}") {
-                out.push_str(arguments.next().unwrap_or(&""));
+                out.push_str(&shown(arguments.next().unwrap_or(&"")));
                 rest = after;
                 continue;
             }

@@ -5,6 +5,7 @@ use crate::json::Json;
 use crate::value_json::index_json;
 use engine_model::plan::deferral::{DeferralReason, Deferred, DeferredChanges};
 use std::io::{self, Write};
+use values::address::shown;
 
 /// The reason, as a clause that follows "because".
 pub(crate) fn describe_reason(reason: DeferralReason) -> &'static str {
@@ -63,9 +64,9 @@ pub(crate) fn write_text(
 pub(crate) fn json(subject: &Deferred, reason: DeferralReason) -> Option<Json> {
     let (resource, module, index) = match subject {
         Deferred::Module(_) => return None,
-        Deferred::Resource(address) => (&address.resource, address.module.to_string(), None),
+        Deferred::Resource(address) => (&address.resource, shown(&address.module), None),
         Deferred::Instance(instance) | Deferred::Deposed(instance) => {
-            (&instance.resource, instance.module.to_string(), index_json(&instance.key))
+            (&instance.resource, shown(&instance.module), index_json(&instance.key))
         }
     };
     let change = [
@@ -73,7 +74,7 @@ pub(crate) fn json(subject: &Deferred, reason: DeferralReason) -> Option<Json> {
         ("after_unknown", Json::Bool(true)),
     ];
     let mut fields = vec![
-        ("address", Json::string(subject.to_string())),
+        ("address", Json::string(shown(subject))),
         ("mode", Json::string(resource.mode.as_str())),
         ("type", Json::string(&resource.ty)),
         ("name", Json::string(&resource.name)),

@@ -12,6 +12,7 @@ use engine_model::module_tests::{
 };
 use std::fmt::Write as _;
 use std::io::{self, Write};
+use values::address::shown;
 
 /// The word for a test status.
 pub fn status_word(status: TestStatus) -> &'static str {
@@ -117,6 +118,7 @@ pub fn abandoned_text(location: &str, leftovers: &Leftovers, width: usize) -> St
 
 fn push_objects(leftovers: &Leftovers, text: &mut String) {
     for (address, deposed) in &leftovers.objects {
+        let address = shown(address);
         let _ = match deposed {
             None => writeln!(text, "  - {address}"),
             Some(key) => writeln!(text, "  - {address} ({key})"),

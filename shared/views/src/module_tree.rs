@@ -2,7 +2,7 @@
 
 use crate::json::{Escape, Fields, write_array};
 use std::collections::BTreeMap;
-use values::address::ModuleInstance;
+use values::address::{ModuleInstance, shown};
 
 /// A module with its resources and child modules.
 pub(crate) struct ModuleTree<T> {
@@ -20,7 +20,7 @@ impl<T> ModuleTree<T> {
     pub(crate) fn push(&mut self, module: &ModuleInstance, resource: T) {
         let mut at = self;
         for length in 1..=module.0.len() {
-            let address = ModuleInstance(module.0[..length].into()).to_string();
+            let address = shown(ModuleInstance(module.0[..length].into()));
             at = at.children.entry(address.clone()).or_insert_with(|| ModuleTree {
                 address,
                 resources: Vec::new(),

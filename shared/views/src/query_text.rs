@@ -4,6 +4,7 @@ use crate::value_json::known;
 use crate::{Colour, Escape};
 use engine_model::plan::query::Listing;
 use std::io::{self, Write};
+use values::address::shown;
 use values::{Kind, Value};
 
 /// Writes the list's address, the identity and the name of each object found. Lists that found
@@ -20,7 +21,7 @@ pub fn write_listings(listings: &[Listing], colour: Colour, out: &mut dyn Write)
         let width = identities.iter().map(|text| text.chars().count()).max().unwrap_or_default();
         for (identity, result) in identities.iter().zip(results) {
             let name = one_line(&result.display_name);
-            writeln!(out, "{address}   {identity:width$}   {name}")?;
+            writeln!(out, "{}   {identity:width$}   {name}", shown(address))?;
         }
         writeln!(out)?;
     }

@@ -6,6 +6,7 @@ use engine_model::record_format::body::{Decided, JournalBody, JournalOutcome, Ph
 use engine_transaction::estate::RunHistory;
 use serde_json::{Map, Value as Json, json};
 use std::io::{self, Write};
+use values::address::shown;
 
 /// Converts a run from the estate's history to a row of `runs list`.
 pub fn listed(run: &RunHistory) -> ListedRun {
@@ -45,7 +46,8 @@ pub fn write_run(run: &RunHistory, out: &mut dyn Write) -> io::Result<()> {
     writeln!(out, "started by   {}", principal(run))?;
     if let Some(decision) = &run.decision {
         writeln!(out, "decided      {}", moment(decision.decided))?;
-        return writeln!(out, "decision     {}", decided(&decision.decision, &decision.address));
+        let address = shown(&decision.address);
+        return writeln!(out, "decision     {}", decided(&decision.decision, &address));
     }
     if let Some(plan) = plan(run) {
         writeln!(out, "plan         {plan}")?;
@@ -92,7 +94,7 @@ fn write_attempt(attempt: &JournalBody, out: &mut dyn Write) -> io::Result<()> {
             out,
             "  {:<14}{}{}: {}",
             entry.action.join("/"),
-            entry.address,
+            shown(&entry.address),
             deposed.unwrap_or_default(),
             match entry.outcome {
                 JournalOutcome::Begun => "started, but no result was recorded",

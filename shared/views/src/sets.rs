@@ -6,7 +6,7 @@ use engine_model::plan::reads::{LookedAt, ReadPath};
 use engine_model::saved_plan::{SavedPlan, SetMember};
 use std::collections::BTreeMap;
 use std::io::{self, Write};
-use values::address::ResourceInstance;
+use values::address::{self, ResourceInstance};
 use values::{Kind, Path, PathStep, Value};
 
 /// The key of the sets in a plan's JSON.
@@ -26,7 +26,7 @@ pub fn write_sets(plan: &SavedPlan, out: &mut dyn Write) -> io::Result<()> {
     if !plan.write_set.is_empty() {
         writeln!(out, "\nChanges (write set):")?;
         for (address, member) in &plan.write_set {
-            writeln!(out, "  {address}  {}", record(member))?;
+            writeln!(out, "  {}  {}", address::shown(address), record(member))?;
         }
     }
     if !plan.read_set.is_empty() {
@@ -38,7 +38,7 @@ pub fn write_sets(plan: &SavedPlan, out: &mut dyn Write) -> io::Result<()> {
     if !plan.key_sets.is_empty() {
         writeln!(out, "\nDepends on which instances exist:")?;
         for resource in &plan.key_sets {
-            writeln!(out, "  {resource}")?;
+            writeln!(out, "  {}", address::shown(resource))?;
         }
     }
     match plan.change_digest() {
@@ -52,6 +52,7 @@ fn write_member(
     member: &SetMember,
     out: &mut dyn Write,
 ) -> io::Result<()> {
+    let address = address::shown(address);
     let record = record(member);
     match shown_as(&member.looked_at) {
         LookedAt::Whole => writeln!(out, "  {address}  {record}: all attributes"),
@@ -116,7 +117,7 @@ fn shown(value: &Value) -> String {
 
 /// Both sets as JSON, the value of [`KEY`].
 pub fn sets_json(plan: &SavedPlan) -> Json {
-    let keys = plan.key_sets.iter().map(|resource| Json::string(resource.to_string()));
+    let keys = plan.key_sets.iter().map(|resource| Json::string(address::shown(resource)));
     Json::object([
         ("write_set", set(&plan.write_set)),
         ("read_set", set(&plan.read_set)),
@@ -145,7 +146,7 @@ fn set_member(address: &ResourceInstance, member: &SetMember) -> Json {
     let version =
         if member.version.is_absent() { String::new() } else { member.version.to_string() };
     Json::object([
-        ("address", Json::string(address.to_string())),
+        ("address", Json::string(address::shown(address))),
         ("version", Json::string(version)),
         ("revision", Json::string(&member.revision.0)),
         ("looked_at", Json::string(looked_at)),

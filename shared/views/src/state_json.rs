@@ -12,7 +12,7 @@ use language::diagnostics::Diagnostics;
 use language::source::Sources;
 use std::io::{self, Write};
 use values::Value;
-use values::address::{ResourceInstance, ResourceMode};
+use values::address::{ResourceInstance, ResourceMode, shown};
 
 /// Version of the representation.
 pub const FORMAT_VERSION: &str = "1.0";
@@ -146,7 +146,7 @@ fn push_resource(
 
 /// Address, mode, type, name and index of an instance.
 pub(crate) fn push_address(address: &ResourceInstance, fields: &mut Fields<'_>) {
-    fields.string("address", &address.to_string());
+    fields.string("address", &shown(address));
     fields.string("mode", address.resource.mode.as_str());
     fields.string("type", &address.resource.ty);
     fields.string("name", &address.resource.name);

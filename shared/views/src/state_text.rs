@@ -9,7 +9,7 @@ use crate::value_json::{Shape, known, sensitive};
 use engine_model::object::{DeposedKey, Object, ObjectStatus, mark_for_display};
 use engine_model::upstream_secrets;
 use std::io::{self, Write};
-use values::address::{ResourceInstance, ResourceMode};
+use values::address::{ResourceInstance, ResourceMode, shown};
 
 /// Writes a whole state: each object, then the outputs.
 ///
@@ -60,7 +60,7 @@ pub fn write_instance(
 /// If the writer fails.
 pub fn write_list(mut addresses: Vec<&ResourceInstance>, out: &mut dyn Write) -> io::Result<()> {
     addresses.sort_by(|a, b| by_address(a, b));
-    addresses.into_iter().try_for_each(|address| writeln!(out, "{address}"))
+    addresses.into_iter().try_for_each(|address| writeln!(out, "{}", shown(address)))
 }
 
 fn write_object(
@@ -70,14 +70,14 @@ fn write_object(
     colour: Colour,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    let address = &instance.address;
+    let address = shown(&instance.address);
     match deposed {
         Some(key) => writeln!(out, "# {address}: (deposed object {key})")?,
         None if object.status == ObjectStatus::Tainted => writeln!(out, "# {address}: (tainted)")?,
         None => writeln!(out, "# {address}:")?,
     }
     let block = &instance.schema.block;
-    let resource = &address.resource;
+    let resource = &instance.address.resource;
     let marked = mark_for_display(&resource.ty, &upstream_secrets::marked(resource, object));
     let hidden = sensitive(&marked, Shape::Block(block));
     let diff = diff_block(&Change::shown(known(&object.value), hidden).with_legacy_nulls(), block);

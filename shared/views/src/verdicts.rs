@@ -5,6 +5,7 @@ use crate::json::{Escape, Fields, write_array};
 use engine_model::verdict::{Outcome, RejectCode, Stage, Verdict};
 use serde::Serialize;
 use std::io::{self, Write};
+use values::address::shown;
 
 /// Version of the JSON.
 pub const FORMAT_VERSION: &str = "1.0";
@@ -152,13 +153,13 @@ fn line_template(outcome: Outcome) -> &'static str {
 fn write_finding(verdict: &Verdict, out: &mut dyn Write) -> io::Result<()> {
     let location = format!(
         "{}{}",
-        verdict.address.as_deref().unwrap_or_default(),
+        shown(verdict.address.as_deref().unwrap_or_default()),
         verdict.path.as_deref().unwrap_or_default()
     );
     if location.is_empty() {
-        writeln!(out, "      {}", verdict.message)?;
+        writeln!(out, "      {}", shown(&verdict.message))?;
     } else {
-        writeln!(out, "      {location}: {}", verdict.message)?;
+        writeln!(out, "      {location}: {}", shown(&verdict.message))?;
     }
     if let Some(planned) = &verdict.planned {
         writeln!(out, "        planned: {planned}")?;
@@ -170,7 +171,7 @@ fn write_finding(verdict: &Verdict, out: &mut dyn Write) -> io::Result<()> {
         writeln!(out, "        waived:  by {principal}")?;
     }
     if let Some(remedy) = &verdict.remedy {
-        writeln!(out, "        remedy:  {remedy}")?;
+        writeln!(out, "        remedy:  {}", shown(remedy))?;
     }
     Ok(())
 }

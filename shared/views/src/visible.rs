@@ -1,5 +1,7 @@
 //! Spells out invisible and misleading characters in text that people base decisions on.
 
+use values::address::shown;
+
 /// Whether a character is invisible, or changes how other text appears. Line feeds and tabs are
 /// allowed.
 pub(crate) fn is_misleading(c: char) -> bool {
@@ -19,9 +21,10 @@ pub(crate) fn name_of(c: char) -> Option<String> {
 }
 
 /// Replaces such characters with their names. In a terminal, they could hide or overwrite a plan.
+/// In the key of an address, they get the escapes with which the address can be typed.
 pub fn named(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
-    for c in text.chars() {
+    for c in shown(text).chars() {
         match name_of(c) {
             Some(name) => out.push_str(&name),
             None => out.push(c),

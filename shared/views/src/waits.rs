@@ -2,7 +2,7 @@
 
 use engine_model::environment::clock::moment;
 use jiff::Timestamp;
-use values::address::ResourceInstance;
+use values::address::{ResourceInstance, shown};
 
 /// Names the instances, and the time at which the wait ends.
 pub(crate) fn waiting(addresses: &[ResourceInstance], until: Timestamp) -> String {
@@ -17,6 +17,6 @@ pub(crate) fn waiting(addresses: &[ResourceInstance], until: Timestamp) -> Strin
 
 /// The line for a change, or a whole apply, that waits for another apply.
 pub(crate) fn waiting_for_turn(address: Option<&ResourceInstance>, reason: &str) -> String {
-    let subject = address.map(|address| format!("{address}: ")).unwrap_or_default();
+    let subject = address.map(|address| format!("{}: ", shown(address))).unwrap_or_default();
     format!("{subject}Waiting, because {reason}...")
 }

@@ -8,6 +8,7 @@ use crate::invocation::Invocation;
 use crate::session::Session;
 use backends::RunError;
 use engine_transaction::editing::{Relocation, relocate};
+use values::address::shown;
 use values::remedy::PLUMB;
 
 pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {
@@ -26,8 +27,8 @@ async fn relocate_objects(session: &Session, flags: &Flags) -> Result<u8, Failur
     let editable = Editable::open(session).await?;
     let print_moves = |relocations: &[Relocation], word: &str| {
         for Relocation { from, to } in relocations {
-            let from = from.to_string();
-            let to = to.to_string();
+            let from = shown(from);
+            let to = shown(to);
             session.reporter.print(&format!("{word} {from:?} to {to:?}\n"));
         }
     };

@@ -10,7 +10,7 @@ use backends::RunError;
 use engine_model::target::Target;
 use engine_transaction::editing::forget;
 use engine_transaction::estate::EstateReading;
-use values::address::ResourceInstance;
+use values::address::{ResourceInstance, shown};
 use values::remedy::PLUMB;
 
 pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {
@@ -32,7 +32,7 @@ async fn remove(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let editable = Editable::open(session).await?;
     let print_instances = |instances: &[ResourceInstance], word: &str| {
         for address in instances {
-            session.reporter.print(&format!("{word} {address}\n"));
+            session.reporter.print(&format!("{word} {}\n", shown(address)));
         }
     };
     let reading = editable.estate.read().await.map_err(RunError::from)?;

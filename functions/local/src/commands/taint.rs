@@ -9,7 +9,7 @@ use crate::session::Session;
 use backends::RunError;
 use engine_transaction::editing::{EditError, taint, untaint};
 use language::diagnostics::Diagnostic;
-use values::address::{ResourceInstance, ResourceMode};
+use values::address::{ResourceInstance, ResourceMode, shown};
 use values::remedy::PLUMB;
 
 /// The command that is being run.
@@ -67,6 +67,7 @@ async fn mark(session: &Session, flags: &Flags, kind: Kind) -> Result<u8, Failur
     if !record_edit::report(session, edited).1 {
         return Ok(1);
     }
+    let address = shown(&address);
     session.reporter.print(&match kind {
         Kind::Taint => format!("Resource instance {address} has been marked as tainted.\n"),
         Kind::Untaint => format!("Resource instance {address} has been successfully untainted.\n"),

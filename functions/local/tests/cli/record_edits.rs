@@ -1,5 +1,7 @@
 //! Commands that edit records: `state mv`, `state rm`, `taint`, `import` and others.
 
+mod invisible_keys;
+
 use crate::scene::{CommandOutput, Scene};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;

@@ -5,6 +5,7 @@ mod module;
 mod parse;
 mod provider;
 mod resource;
+mod showing;
 mod source;
 
 pub use action::{AbsoluteAction, Action, ActionInstance, ConfigAction};
@@ -15,5 +16,6 @@ pub use resource::{
     AbsoluteResource, ConfigResource, Resource, ResourceInstance, ResourceMode, Spelling,
     WrittenInstance,
 };
+pub use showing::shown;
 pub use source::ProviderSourceError;
 pub use source::normalize_namespace;

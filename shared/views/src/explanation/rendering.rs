@@ -9,6 +9,7 @@ use crate::json::Json;
 use engine_model::plan::changes::Action;
 use std::fmt::Write as _;
 use std::io::{self, Write};
+use values::address::shown;
 
 /// The maximum number of instances shown for one reference.
 const SHOWN: usize = 5;
@@ -39,7 +40,7 @@ impl Explanation {
                 let _ = writeln!(text, "  {:<11}{compared}", stage.to_string());
             }
         }
-        out.write_all(text.as_bytes())
+        out.write_all(shown(text).as_bytes())
     }
 
     fn headline(&self, colour: Colour, text: &mut String) {
@@ -241,7 +242,7 @@ pub(super) fn json(explanation: &Explanation) -> Json {
         if explanation.forgets_replaced { &["create", "forget"] } else { action.as_json() };
     let mut members = vec![
         ("format_version", Json::string(FORMAT_VERSION)),
-        ("address", Json::string(address.to_string())),
+        ("address", Json::string(shown(address))),
         ("refresh_only", Json::Bool(explanation.refresh_only)),
         ("actions", Json::array(actions.iter().map(Json::string).collect())),
         ("because", strings(because)),
@@ -252,7 +253,7 @@ pub(super) fn json(explanation: &Explanation) -> Json {
         ("checks", Json::array(checks.collect())),
     ];
     let moved_from = explanation.moved_from.as_ref();
-    members.extend(moved_from.map(|from| ("previous_address", Json::string(from.to_string()))));
+    members.extend(moved_from.map(|from| ("previous_address", Json::string(shown(from)))));
     members.extend(declared.as_ref().map(|line| ("declared", place_json(line))));
     members.extend(reason.map(|reason| ("action_reason", Json::string(reason))));
     Json::object(members)
@@ -303,7 +304,7 @@ fn origin_json(origin: &Origin) -> Json {
 
 fn outcome_json(outcome: &InstanceOutcome) -> Json {
     let mut members = vec![
-        ("address", Json::string(outcome.address.to_string())),
+        ("address", Json::string(shown(&outcome.address))),
         ("actions", Json::array(outcome.action.as_json().iter().map(Json::string).collect())),
         ("changed_outside", Json::Bool(outcome.outside)),
     ];
@@ -321,7 +322,7 @@ fn neighbour_json(neighbour: &Neighbour) -> Json {
         Json::object(members)
     };
     Json::object([
-        ("address", Json::string(neighbour.address.to_string())),
+        ("address", Json::string(shown(&neighbour.address))),
         ("actions", Json::array(neighbour.action.as_json().iter().map(Json::string).collect())),
         ("changed_outside", Json::Bool(neighbour.outside)),
         ("references", Json::array(neighbour.links.iter().map(link).collect())),

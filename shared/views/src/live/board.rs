@@ -8,7 +8,7 @@ use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use values::Value;
-use values::address::{ConfigResource, ResourceInstance, ResourceMode};
+use values::address::{ConfigResource, ResourceInstance, ResourceMode, shown};
 
 /// The maximum number of waiting instances whose dependencies are examined.
 const MAX_EXAMINED_INSTANCES: usize = 50;
@@ -159,7 +159,7 @@ impl Board {
     fn start(&self, object: &HookObject<'_>, verb: impl Into<String>) -> HookAction {
         let name = match object.deposed {
             Some(key) => format!("{} (deposed object {key})", object.address),
-            None => object.address.to_string(),
+            None => shown(object.address),
         };
         let running = Running { name, verb: verb.into(), since: self.now() };
         if let Some(work) = &mut *self.lock() {
@@ -271,7 +271,7 @@ impl ToDo {
                     .filter(|other| **other != own_block);
                 others.filter(unfinished).map(ToString::to_string).collect()
             };
-            (!on.is_empty()).then(|| Waiting { name: address.to_string(), on })
+            (!on.is_empty()).then(|| Waiting { name: shown(address), on })
         });
         waiting.take(SHOWN).collect()
     }

@@ -8,6 +8,7 @@ use engine_model::plan::changes::{Action, ActionReason, OutputChange, ResourceIn
 use engine_model::plan::{ImportKey, PlanMode, Seen};
 use language::module::Configuration;
 use values::Value;
+use values::address::shown;
 
 /// `opentofu` is the configuration, if it is in OpenTofu's dialect.
 pub(super) fn push(
@@ -18,16 +19,16 @@ pub(super) fn push(
 ) {
     let address = &change.address;
     let mut fields = Fields::begin(out, Escape::Html);
-    fields.string("address", &address.to_string());
+    fields.string("address", &shown(address));
     // In a destroy plan, a refreshed object counts as already moved.
     let refreshed =
         || view.plan.refreshed.get(address).is_some_and(|read| read.seen == Seen::InTheWorld);
     let moved = is_moved(change) && !(view.plan.mode == PlanMode::Destroy && refreshed());
     if moved && let Some(previous) = &change.previous_address {
-        fields.string("previous_address", &previous.to_string());
+        fields.string("previous_address", &shown(previous));
     }
     if !address.module.is_root() {
-        fields.string("module_address", &address.module.to_string());
+        fields.string("module_address", &shown(&address.module));
     }
     fields.string("mode", address.resource.mode.as_str());
     fields.string("type", &address.resource.ty);

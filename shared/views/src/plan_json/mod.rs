@@ -16,6 +16,7 @@ use language::module::Configuration;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::sync::Arc;
+use values::address::shown;
 use values::{Kind, Path, PathStep, Value};
 
 /// Version of the representation.
@@ -144,10 +145,8 @@ fn push_relevant_attributes(view: &PlanView<'_>, fields: &mut Fields<'_>) {
     let Some(relevant) = view.relevant.as_ref().filter(|attributes| !attributes.is_empty()) else {
         return;
     };
-    let mut sorted: Vec<_> = relevant
-        .iter()
-        .map(|attribute| (attribute.resource.to_string(), &attribute.path))
-        .collect();
+    let mut sorted: Vec<_> =
+        relevant.iter().map(|attribute| (shown(&attribute.resource), &attribute.path)).collect();
     sorted.sort_by(|a, b| a.0.cmp(&b.0));
     write_array(sorted, fields.key("relevant_attributes"), |(resource, path), out| {
         let mut fields = Fields::begin(out, Escape::Html);

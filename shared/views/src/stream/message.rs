@@ -3,6 +3,7 @@
 use crate::json::{Escape, Fields, Json};
 use jiff::Timestamp;
 use std::collections::BTreeMap;
+use values::address::shown;
 
 /// The `@module` field, which programs filter messages by.
 const MODULE: &str = "terraform.ui";
@@ -45,7 +46,7 @@ impl Message {
             Level::Error => "error",
         };
         fields.string("@level", level);
-        fields.string("@message", &self.text);
+        fields.string("@message", &shown(&self.text));
         fields.string("@module", MODULE);
         fields.string("@timestamp", &now.strftime("%Y-%m-%dT%H:%M:%S.%6fZ").to_string());
         for (key, json) in &self.fields {

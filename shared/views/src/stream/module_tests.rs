@@ -11,6 +11,7 @@ use engine_model::module_tests::{
 };
 use language::diagnostics::Diagnostic;
 use language::source::Sources;
+use values::address::shown;
 
 /// The test file and run that a message belongs to.
 #[derive(Clone, Copy, Debug)]
@@ -184,7 +185,7 @@ fn with_test_place(message: Message, place: TestPlace<'_>) -> Message {
 fn push_objects(leftovers: &Leftovers, out: &mut String) {
     write_array(leftovers.objects.iter(), out, |(address, deposed), out| {
         let mut fields = Fields::begin(out, Escape::Minimal);
-        fields.string("instance", &address.to_string());
+        fields.string("instance", &shown(address));
         if let Some(key) = deposed {
             fields.string("deposed_key", key);
         }

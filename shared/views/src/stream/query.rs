@@ -6,7 +6,7 @@ use crate::json::{Fields, Json};
 use crate::value_json::disclosed;
 use engine_model::plan::query::{ListRequested, ListResult, Listing};
 use values::Value;
-use values::address::ResourceInstance;
+use values::address::{ResourceInstance, shown};
 
 impl Stream {
     pub(super) fn list_start(&self, requested: &ListRequested<'_>) {
@@ -38,13 +38,13 @@ impl Stream {
 }
 
 fn push_list(address: &ResourceInstance, fields: &mut Fields<'_>) {
-    fields.string("address", &address.to_string());
+    fields.string("address", &shown(address));
     fields.string("resource_type", &address.resource.ty);
 }
 
 fn result_json(listing: &Listing, result: &ListResult) -> String {
     object(|fields| {
-        fields.string("address", &listing.address.to_string());
+        fields.string("address", &shown(&listing.address));
         fields.string("display_name", &result.display_name);
         fields.json("identity", &disclosed(&result.identity));
         fields.raw("identity_version", listing.identity_version);

@@ -3,14 +3,14 @@
 use crate::json::{Escape, Fields, Json};
 use crate::value_json::index_json;
 use engine_model::plan::changes::ActionReason;
-use values::address::ResourceInstance;
+use values::address::{ResourceInstance, shown};
 
 pub(super) fn push(address: &ResourceInstance, out: &mut String) {
     let resource = &address.resource;
     let mut fields = Fields::begin(out, Escape::Minimal);
-    fields.string("addr", &address.to_string());
-    fields.string("module", &address.module.to_string());
-    fields.string("resource", &format!("{resource}{}", address.key));
+    fields.string("addr", &shown(address));
+    fields.string("module", &shown(&address.module));
+    fields.string("resource", &shown(format!("{resource}{}", address.key)));
     fields.string("implied_provider", resource.implied_provider());
     fields.string("resource_type", &resource.ty);
     fields.string("resource_name", &resource.name);
