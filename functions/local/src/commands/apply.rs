@@ -243,7 +243,11 @@ async fn saved(
     let Operation { new_estate, parallelism, .. } = *operation;
     let context = session.prepare_for(contents, new_estate, parallelism).await?;
     let key = plan_keys::for_verifying(session).await?;
-    session.reporter.report(Box::pin(local_records::warnings(session, &contents.plan)).await);
+    let about_records = Box::pin(local_records::check(session, &contents.plan)).await;
+    if about_records.has_errors() {
+        return Err(Failure::Diagnostics(about_records, Arc::default()));
+    }
+    session.reporter.report(about_records);
     let advice = session.reporter.advice.for_plan(path, contents, flags);
     if let OutputFormat::Json(stream) = &session.reporter.output_format {
         stream.changes_to_apply(&PlanView::new(&contents.plan));
@@ -348,7 +352,10 @@ async fn execute(
     let facts = CommandFacts::new(session, &resolution);
     let registration =
         Registration { lookup: facts.lookup(), terraform, new_estate: operation.new_estate };
-    let outcome = handlers::apply::apply(context, request, Some(registration), None).await;
+    let mut guarded = context.clone();
+    guarded.environment.providers =
+        local_records::guarded(guarded.environment.providers, &session.directory.path);
+    let outcome = handlers::apply::apply(&guarded, request, Some(registration), None).await;
     session.reporter.work_ended();
     let mut outcome = outcome?;
     results.summarize_outage(&mut outcome);
@@ -395,7 +402,6 @@ fn conclude(session: &Session, outcome: &ApplyOutcome, kind: Kind, flags: &Flags
         }
         diagnostics.extend(rejections(&outcome.verdicts));
     } else {
-        diagnostics.extend(local_records::warnings_after_apply(session, &outcome.plan.plan));
         diagnostics.extend(operation::tolerated_drift(&outcome.verdicts));
         let notes = [operation::other_runs, operation::harmless_drift];
         for note in notes.into_iter().filter_map(|note| note(&outcome.verdicts)) {

@@ -374,7 +374,9 @@ async fn load_and_plan(
         estate: located.estate.settings.as_ref(),
     };
     diagnostics.extend(settings.warnings(&configuration, outcome.plan()));
-    diagnostics.extend(Box::pin(local_records::warnings(session, outcome.plan())).await);
+    let about_records = Box::pin(local_records::check(session, outcome.plan())).await;
+    outcome.diagnostics.extend(about_records.clone());
+    diagnostics.extend(about_records);
     if !outcome.plan().complete && !diagnostics.has_errors() {
         outcome.diagnostics.push(interrupted("Nothing was changed."));
         diagnostics.push(interrupted("Nothing was changed."));

@@ -7,6 +7,7 @@ use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::Flags;
 use crate::invocation::Invocation;
+use crate::local_records;
 use crate::reporter::OutputFormat;
 use crate::session::Session;
 use crate::signals;
@@ -32,6 +33,7 @@ async fn test(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let suite = suite::load(session, flags)?;
     let sources = suite.configuration.sources.clone();
     let providers = session.providers(&session.directory.locks()?)?;
+    let providers = local_records::guarded(providers, &session.directory.path);
     let environment = session.engine(providers, Vec::new(), super::operation::parallelism(flags)?);
     if let OutputFormat::Json(stream) = &session.reporter.output_format {
         stream.test_suite(&suite);

@@ -23,11 +23,7 @@ pub(super) struct Archive<'a> {
 impl Archive<'_> {
     /// The exclusions for the records that the built archive lists.
     pub(super) fn listed(&self) -> BTreeSet<String> {
-        if self.arguments.attribute("source_dir").is_none_or(|directory| directory.is_null()) {
-            return BTreeSet::new();
-        }
-        // If the plan does not know the directory, `.plumb` is still recognised by its name.
-        let source = self.path("source_dir").unwrap_or_else(|| self.root.to_owned());
+        let Some(source) = self.source() else { return BTreeSet::new() };
         let entries =
             self.path("output_path").and_then(|archive| entries(&archive)).unwrap_or_default();
         let paths: BTreeSet<&Path> = entries.iter().flat_map(|entry| entry.ancestors()).collect();
@@ -46,7 +42,7 @@ impl Archive<'_> {
     /// The exclusions for the records that the archive would get. `store` need not exist yet.
     pub(super) fn predicted(&self, store: Option<&Path>) -> BTreeSet<String> {
         let mut patterns = BTreeSet::new();
-        let Some(source) = self.path("source_dir") else { return patterns };
+        let Some(source) = self.source() else { return patterns };
         let store = store.map(real_path);
         if let Some(store) = store.as_deref().filter(|store| !store.exists())
             && let Ok(path) = store.strip_prefix(&source)
@@ -79,6 +75,12 @@ impl Archive<'_> {
             }
         }
         patterns
+    }
+
+    /// The directory that is packed, unless it is that of the records: such an archive is a backup
+    /// that was asked for.
+    fn source(&self) -> Option<PathBuf> {
+        self.path("source_dir").filter(|source| !holds_records(source))
     }
 
     fn includes_secrets_of(&self, store: &Path) -> bool {

@@ -1,58 +1,49 @@
-//! Warnings about records that are kept in a local directory.
+//! Protects the records that are kept in a local directory.
 
 mod archive;
+mod late_archives;
+
+pub(crate) use late_archives::guarded;
 
 use crate::session::Session;
 use archive::Archive;
-use engine_model::plan::Plan;
 use engine_model::plan::changes::Action;
-use language::diagnostics::Diagnostic;
+use engine_model::plan::{Plan, PlanMode};
+use language::diagnostics::{Diagnostic, Diagnostics};
 use language::syntax::quote;
 use operating_system::FileSystem;
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use values::Value;
 use values::address::ResourceInstance;
 
 const ARCHIVE: &str = "archive_file";
 
-/// The warnings to show before a plan is applied.
-pub(crate) async fn warnings(session: &Session, plan: &Plan) -> Vec<Diagnostic> {
+/// The diagnostics to show before a plan is applied. It must not be applied if they have errors.
+pub(crate) async fn check(session: &Session, plan: &Plan) -> Diagnostics {
     let store = store_directory(session).await;
+    let mut diagnostics = Diagnostics::from_iter(store.as_deref().and_then(file_system_warning));
+    // The other modes create and update nothing, so they publish no archive.
+    if plan.mode != PlanMode::Normal {
+        return diagnostics;
+    }
     let root = &session.directory.path;
     let pending = pending_archives(plan);
-    let mut warnings = Vec::from_iter(store.as_deref().and_then(file_system_warning));
     for (address, instance) in &plan.refreshed {
         if &*address.resource.ty == ARCHIVE
             && !pending.contains_key(address)
             && let Some(object) = &instance.current
         {
-            let archive = Archive { arguments: &object.value, root };
-            let mut exclusions = archive.listed();
-            if let Some(store) = store.as_deref().filter(|store| !store.exists()) {
-                exclusions.extend(archive.predicted(Some(store)));
-            }
-            warnings.extend(archive_warning(address, &exclusions));
+            let exclusions = Archive { arguments: &object.value, root }.listed();
+            diagnostics.extend(archive_error(address, &exclusions));
         }
     }
     for (address, arguments) in pending {
         let exclusions = Archive { arguments, root }.predicted(store.as_deref());
-        warnings.extend(archive_warning(address, &exclusions));
+        diagnostics.extend(archive_error(address, &exclusions));
     }
-    warnings
-}
-
-/// The warnings about archives that an apply has built, and whose records were not predicted.
-pub(crate) fn warnings_after_apply(session: &Session, plan: &Plan) -> Vec<Diagnostic> {
-    let mut warnings = Vec::new();
-    for (address, arguments) in pending_archives(plan) {
-        let archive = Archive { arguments, root: &session.directory.path };
-        let listed = archive.listed();
-        if !listed.is_empty() {
-            warnings.extend(archive_warning(address, &(&listed - &archive.predicted(None))));
-        }
-    }
-    warnings
+    diagnostics
 }
 
 /// Warns if a store's file system is not known to be local.
@@ -86,19 +77,16 @@ fn pending_archives(plan: &Plan) -> BTreeMap<&ResourceInstance, &Value> {
         .collect()
 }
 
-fn archive_warning(
-    address: &ResourceInstance,
-    exclusions: &BTreeSet<String>,
-) -> Option<Diagnostic> {
+fn archive_error(archive: impl Display, exclusions: &BTreeSet<String>) -> Option<Diagnostic> {
     if exclusions.is_empty() {
         return None;
     }
     let quoted: Vec<String> = exclusions.iter().map(|exclusion| quote(exclusion)).collect();
     let detail = format!(
-        "The source_dir of {address} includes Plumbline's local records or plan key. Like a \
+        "The source_dir of {archive} includes Plumbline's local records or plan key. Like a \
          Terraform state, they hold secrets in plain text. Add to its `excludes`:\n  {}\n\n\
          If such an archive was already published, change those secrets.",
         quoted.join(", ")
     );
-    Some(Diagnostic::warning("An archive includes local records", detail))
+    Some(Diagnostic::error("An archive includes local records", detail))
 }

@@ -63,6 +63,7 @@ pub(crate) fn data_schema(ty: &str) -> Schema {
         ("result", plain(Type::String).computed()),
     ]);
     attributes.extend(match ty {
+        ARCHIVE => Some(("source_dir".into(), plain(Type::String).optional())),
         CALLER => Some(("account_id".into(), plain(Type::String).computed())),
         "test_ticket" => Some(("lease_id".into(), plain(Type::String).optional())),
         _ => None,

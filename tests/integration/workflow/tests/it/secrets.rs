@@ -1,5 +1,6 @@
 //! Where sensitive and ephemeral values must not appear.
 
+mod archives;
 mod commands;
 mod sources;
 
