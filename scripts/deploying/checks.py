@@ -20,13 +20,14 @@ PATIENCE_SECONDS = 20 * 60
 POLL_SECONDS = 3
 
 
-def settings(principal: str, mirror: str | None) -> str:
+def settings(principal: str, region: str, mirror: str | None) -> str:
     return f"""\
 [estates.{FIRST_ESTATE}]
 approvals = {{ required = false }}
 
 [estates.{ESTATE}]
 approvals = {{ author_may_approve = true }}
+environment.AWS_REGION = "{region}"
 # Otherwise the apply would move to the long runner.
 durations = {{ aws_ssm_parameter = "5s", terraform_data = "1s" }}
 

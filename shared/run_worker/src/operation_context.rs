@@ -21,6 +21,7 @@ use run_step::environment::function::{
 };
 use run_step::environment::provider_cache::ProviderUse;
 use run_step::environment::provider_mirror::{self, PackageFolder};
+use run_step::environment::stack_region;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 use values::address::ProviderAddress;
@@ -54,6 +55,7 @@ pub(crate) async fn context_for(
     let variables = function.estate_environment(inputs);
     let host = PluginHost::new(function.watchdog.clone(), variables, timeouts)
         .in_directory(bundle.directory.clone());
+    let host = stack_region::share_with_google(host, function, inputs);
     // A store in a cluster is opened for one estate, and a workspace is an estate of its own.
     let workspace_stores = if matches!(project.store, StoreTable::Kubernetes(_)) && name != *estate
     {
@@ -68,6 +70,7 @@ pub(crate) async fn context_for(
     let providers = InstalledProviders::new(packages, Arc::new(host), schemas, builtin);
     let providers = Arc::new(function.with_provider_cache(providers, used_for, estate).await?);
     let providers = inputs.federated(tfe_outputs::redirect(providers, remote));
+    let providers = stack_region::explain_failures(providers, function, inputs);
     let providers = match used_for {
         ProviderUse::Planning(Mode::Drift) => {
             let providers = inputs.identities.substitute(providers);

@@ -152,7 +152,7 @@ fn a_provider_without_a_region_is_named() {
         ("implicit", queue, ""),
         ("inherited", &inherited, ""),
         ("null", &variable, ""),
-        ("overridden", &variable, "environment.AWS_DEFAULT_REGION = 'eu-west-1'"),
+        ("older-name", &variable, "environment.AWS_DEFAULT_REGION = 'eu-west-1'"),
         ("profile", &profile, ""),
     ];
     let report = check(&BucketServer::start(), &estates, &[], "");
@@ -161,7 +161,7 @@ fn a_provider_without_a_region_is_named() {
         [
             "- aliased: provider aws.dns",
             "- implicit: provider aws, which has no block",
-            "- null, overridden: provider aws",
+            "- null: provider aws",
         ]
     );
 }

@@ -45,6 +45,8 @@ impl Default for PluginTimeouts {
 pub struct PluginHost {
     watchdog: Arc<Watchdog>,
     environment: Vec<(OsString, OsString)>,
+    /// Further variables, each with the type of the provider that gets it.
+    provider_variables: Vec<(&'static str, (OsString, OsString))>,
     directory: Option<PathBuf>,
     parent: Parent,
     timeouts: PluginTimeouts,
@@ -61,6 +63,7 @@ impl PluginHost {
         PluginHost {
             watchdog: Arc::new(Watchdog::new(watchdog)),
             environment: environment.into_iter().collect(),
+            provider_variables: Vec::new(),
             directory: None,
             parent: Parent::Service,
             timeouts,
@@ -72,6 +75,13 @@ impl PluginHost {
     #[must_use]
     pub fn in_directory(mut self, directory: PathBuf) -> PluginHost {
         self.directory = Some(directory);
+        self
+    }
+
+    /// Adds a variable to the environment of the providers of one type.
+    #[must_use]
+    pub fn with_variable_for(mut self, ty: &'static str, name: &str, value: &str) -> PluginHost {
+        self.provider_variables.push((ty, (name.into(), value.into())));
         self
     }
 
@@ -116,7 +126,9 @@ impl PluginHost {
             ("PLUGIN_CLIENT_CERT", identity.pem()),
         ];
         let log_levels = environment::log_levels(&self.environment, address);
-        let environment = self.environment.iter().cloned().chain(log_levels);
+        let own = self.provider_variables.iter().filter(|(ty, _)| *ty == &*address.ty);
+        let own = Vec::from_iter(own.map(|(_, variable)| variable.clone()));
+        let environment = self.environment.iter().cloned().chain(own).chain(log_levels);
         let sockets = socket_directory::fallback(&self.environment);
         let collection = environment::garbage_collection(&self.environment, &command.program);
         let plugin_variables = plugin_variables.into_iter().chain(sockets).chain(collection);

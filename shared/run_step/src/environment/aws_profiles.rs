@@ -22,15 +22,14 @@ pub(super) struct AwsProfiles {
 }
 
 impl AwsProfiles {
-    /// Writes the files of the profiles below `scratch`. `process` supplies the region of whatever
-    /// names no profile.
-    pub(super) async fn write(
+    /// Writes the files of the profiles below `scratch`. Whatever names no profile gets
+    /// `default_region`.
+    pub(super) fn write(
         by_name: BTreeMap<String, AssumedProfile>,
-        process: &dyn StoreEnvironment,
+        default_region: Option<&str>,
         scratch: &Path,
     ) -> io::Result<AwsProfiles> {
-        let sdk = process.aws(None).await;
-        let files = ProfileFiles::write(&by_name, sdk.region().map(Region::as_ref), scratch)?;
+        let files = ProfileFiles::write(&by_name, default_region, scratch)?;
         Ok(AwsProfiles { by_name, files })
     }
 
@@ -42,6 +41,10 @@ impl AwsProfiles {
             // Without it, the older SDKs for Go and JavaScript ignore the configuration file.
             ("AWS_SDK_LOAD_CONFIG", "1".to_owned()),
         ]
+    }
+
+    pub(super) fn has_region(&self, name: &str) -> bool {
+        self.by_name.get(name).is_some_and(|profile| profile.region.is_some())
     }
 
     pub(super) fn secrets(&self) -> impl Iterator<Item = Secret> {

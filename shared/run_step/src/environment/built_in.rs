@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixStream;
+use values::quote::shell_word;
 
 /// The hidden argument that makes an executable call [`run`].
 pub const ARGUMENT: &str = "__built-in";
@@ -49,7 +50,13 @@ impl BuiltIn {
     /// Writes the program's script into a folder, and returns its path.
     pub fn install(self, function: &FunctionEnvironment, folder: &Path) -> io::Result<PathBuf> {
         let program = function.watchdog.program.to_string_lossy().replace('\'', r"'\''");
-        let script = format!("#!/bin/sh\nexec '{program}' {ARGUMENT} {} \"$@\"\n", self.name());
+        let mut script = "#!/bin/sh\n".to_owned();
+        // The estate may have no region, and a token for EKS can be signed in any.
+        if let (BuiltIn::Aws, Some(region)) = (self, function.stack_region()) {
+            let region = shell_word(region);
+            script += &format!("export AWS_DEFAULT_REGION=\"${{AWS_DEFAULT_REGION:-{region}}}\"\n");
+        }
+        script += &format!("exec '{program}' {ARGUMENT} {} \"$@\"\n", self.name());
         let path = folder.join(self.name());
         if std::fs::read(&path).is_ok_and(|content| content == script.as_bytes()) {
             return Ok(path);

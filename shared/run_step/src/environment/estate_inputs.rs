@@ -157,6 +157,8 @@ pub struct EstateInputs {
     pub overlay: Option<Arc<Overlay>>,
     /// The function's own environment, which the estate's is added to.
     inherited: Vec<(OsString, OsString)>,
+    /// Whether the region in that environment is a [stack's](super::stack_region).
+    is_in_stack: bool,
     backend_config: BTreeMap<String, String>,
     clock: Arc<dyn Clock>,
 }
@@ -207,6 +209,7 @@ impl EstateInputs {
             estates_read: EstatesRead::default(),
             overlay: None,
             inherited: function.inherited.clone(),
+            is_in_stack: function.stack_region().is_some(),
             backend_config: estate.backend_config.clone(),
             clock: function.clock.clone(),
         };
@@ -220,7 +223,7 @@ impl EstateInputs {
 
     fn stores(&self) -> EstateStores {
         let texts = self
-            .environment(&self.inherited)
+            .client_environment(&self.inherited)
             .into_iter()
             .filter_map(|(name, text)| name.into_string().ok().zip(text.into_string().ok()));
         // A role's sessions are renewed, but the keys in the variables are those of its first one.
@@ -239,6 +242,15 @@ impl EstateInputs {
         selected.find(|name| !name.is_empty()).unwrap_or_else(|| DEFAULT_PROFILE.to_owned())
     }
 
+    pub(super) fn has_profiles(&self) -> bool {
+        self.profiles.is_some()
+    }
+
+    /// Whether the providers that name no profile get one that has a region.
+    pub(super) fn has_profile_with_region(&self) -> bool {
+        self.profiles.as_ref().is_some_and(|profiles| profiles.has_region(&self.selected_profile()))
+    }
+
     /// Gives programs and backends these profiles.
     pub(crate) async fn use_profiles(
         &mut self,
@@ -247,7 +259,9 @@ impl EstateInputs {
     ) -> std::io::Result<()> {
         let process = &function.store_environment;
         let random = &*function.random;
-        let profiles = AwsProfiles::write(assumed, &**process, &function.scratch).await?;
+        let sdk = process.aws(None).await;
+        let region = if self.is_in_stack { None } else { sdk.region().map(AsRef::as_ref) };
+        let profiles = AwsProfiles::write(assumed, region, &function.scratch)?;
         for (name, text) in profiles.variables() {
             self.environment.insert(name.to_owned(), InputText::Plain(text));
         }
@@ -293,7 +307,7 @@ impl EstateInputs {
     /// credentials, but may select one of its profiles.
     pub fn add_defaults(&mut self, variables: &BTreeMap<String, String>) {
         let has_identity = self.has_own_identity();
-        let has_profiles = self.profiles.is_some();
+        let has_profiles = self.has_profiles();
         let is_allowed = |name: &str| {
             let selects_profile = has_profiles && PROFILE_VARIABLES.contains(&name);
             selects_profile || !has_identity || !OWN_IDENTITY.contains(&name)
@@ -325,7 +339,7 @@ impl EstateInputs {
     /// Reads Terraform's backends with the estate's credentials, and the environment of its
     /// providers.
     pub fn backends(&self, bundle: &OpenBundle) -> BackendReader {
-        let variables = self.environment(&self.inherited);
+        let variables = self.client_environment(&self.inherited);
         let texts: BTreeMap<&str, &str> = variables
             .iter()
             .filter_map(|(name, text)| name.to_str().zip(text.to_str()))
@@ -374,10 +388,12 @@ impl EstateInputs {
             environment.entry(name.to_owned()).or_insert_with(|| InputText::Plain(text.to_owned()));
         };
         // The SDKs prefer this machine's default profile to the endpoint. Hide the profile, but
-        // keep its region.
+        // keep its region unless that is a stack's.
         default("AWS_SHARED_CREDENTIALS_FILE", "/dev/null");
         default("AWS_CONFIG_FILE", "/dev/null");
-        if let Some(region) = role.aws(None).await.region() {
+        if !self.is_in_stack
+            && let Some(region) = role.aws(None).await.region()
+        {
             default("AWS_DEFAULT_REGION", region.as_ref());
         }
         Ok(())
@@ -397,6 +413,18 @@ impl EstateInputs {
 
     /// The environment of providers and provisioners.
     pub fn environment(&self, inherited: &[(OsString, OsString)]) -> BTreeMap<OsString, OsString> {
+        let mut inherited = inherited.to_vec();
+        if self.is_in_stack {
+            inherited.retain(|(name, _)| !REGION_VARIABLES.iter().any(|region| name == region));
+        }
+        self.client_environment(&inherited)
+    }
+
+    /// The environment of Plumbline's own clients. Unlike programs, they keep a stack's region.
+    fn client_environment(
+        &self,
+        inherited: &[(OsString, OsString)],
+    ) -> BTreeMap<OsString, OsString> {
         let mut variables: BTreeMap<_, _> = inherited.iter().cloned().collect();
         if self.has_own_identity() {
             variables.retain(|name, _| {

@@ -31,7 +31,7 @@ const VARIABLES: [&str; 5] = [
     "GOOGLE_CREDENTIALS",
 ];
 /// The providers whose argument `credentials` is a credential configuration, or its path.
-const PROVIDERS: [&str; 3] = ["google", "google-beta", "googleworkspace"];
+pub(super) const PROVIDERS: [&str; 3] = ["google", "google-beta", "googleworkspace"];
 /// A larger file, in bytes, is not a credential configuration.
 const MAX_FILE_BYTES: u64 = 1 << 20;
 

@@ -23,6 +23,7 @@ mod protection;
 mod provider_sources;
 mod rendering;
 mod revisions;
+mod stack_region;
 mod state_mirror;
 mod state_source;
 mod stopping;

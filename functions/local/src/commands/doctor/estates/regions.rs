@@ -1,5 +1,4 @@
-//! Finds the AWS providers that would take the stack's region. Lambda sets `AWS_REGION`, so they
-//! do not stop for lack of one, as they do elsewhere.
+//! Finds the AWS providers that would fail in a stack for lack of a region.
 
 use super::causes::Causes;
 use crate::commands::doctor::findings::Outcome::Warned;
@@ -7,13 +6,12 @@ use crate::survey::with_early_variables;
 use language::module::{Configuration, EarlyScope, LoadInputs};
 use language::syntax::ast::Body;
 use run_model::deployment::{DEFAULT_PROFILE, DeployedEstate};
+use run_step::environment::stack_region::AWS_PROVIDERS;
 use std::collections::BTreeSet;
 use values::Type;
 use values::address::ProviderConfigAddress;
 
-const PROVIDERS: [&str; 2] = ["aws", "awscc"];
-/// `AWS_DEFAULT_REGION` does not count, because Lambda's `AWS_REGION` takes precedence.
-const VARIABLES: [&str; 2] = ["AWS_REGION", "AWS_PROFILE"];
+const VARIABLES: [&str; 3] = ["AWS_REGION", "AWS_DEFAULT_REGION", "AWS_PROFILE"];
 
 pub(super) fn check(
     configuration: &Configuration,
@@ -44,7 +42,7 @@ pub(super) fn check(
     if !names.is_empty() {
         causes.add(
             Warned,
-            "An AWS provider of these estates has no region, so it would take the stack's. If their objects are in another, new ones would be created apart from them.",
+            "An AWS provider of these estates has no region, so their plans will fail.",
             "Set environment.AWS_REGION for the estate in deployment.toml, or region in the provider's block.",
             Vec::from_iter(names).join(", "),
         );
@@ -61,7 +59,7 @@ fn used_providers(configuration: &Configuration) -> BTreeSet<ProviderConfigAddre
             }
         }
     }
-    used.retain(|address| PROVIDERS.contains(&&*address.provider.ty));
+    used.retain(|address| AWS_PROVIDERS.contains(&&*address.provider.ty));
     used
 }
 

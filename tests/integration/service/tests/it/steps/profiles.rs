@@ -92,7 +92,7 @@ async fn programs_get_renewed_keys_of_their_step() {
     let config = std::fs::read_to_string(file).unwrap();
     let (shop, default) = config.split_once("[default]").unwrap();
     assert_eq!(value(shop, "region = "), Some("ap-south-1"));
-    assert_eq!(value(default, "region = "), Some("eu-west-1"));
+    assert_eq!(value(default, "region = "), None);
     assert!(keys(shop).contains("FIRST-KEY"));
 
     aws.put("/", session("SECOND-KEY"));
