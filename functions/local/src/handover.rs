@@ -3,6 +3,7 @@
 
 use crate::failure::Failure;
 use crate::local_state::LocalState;
+use crate::mirror;
 use crate::session::Session;
 use backends::RunError;
 use backends::error::sentence;
@@ -10,11 +11,9 @@ use backends::handover::{self, HandoverError, Written};
 use backends::pointer::Pointer;
 use backends::terraform::{BackendError, BackendSettings, Held, LockHolder, StateBackend};
 use bytes::Bytes;
-use engine_model::state::existing_state::WORKSPACES_BESIDE;
 use engine_model::state_file;
 use engine_transaction::estate::{Estate, EstateHeader};
 use language::diagnostics::Diagnostic;
-use project_settings::paths::normalize;
 use project_settings::workspace::WorkspaceName;
 use values::remedy::PLUMB;
 
@@ -98,25 +97,10 @@ pub(crate) async fn leave_pointer(
     held: Held,
     estate: &Estate,
 ) -> Result<Result<Option<Written>, HandoverError>, Failure> {
-    let project = session.project()?;
     let resolution = session.locate(&session.workspace).await?;
     let store = resolution.store_in_pointer(estate);
-    let mirror = project.estate.settings.and_then(|settings| settings.mirror);
-    let mirrored = mirror.is_some_and(|mirror| {
-        if let Some(path) = &mirror.path {
-            let file = session.workspace.state_file(&path.to_string_lossy(), WORKSPACES_BESIDE);
-            let directory = &session.directory;
-            return normalize(&directory.origin().join(file))
-                == normalize(&directory.path.join(backend.place()));
-        }
-        let Some(mirror) = &mirror.s3 else { return mirror.is_backend() };
-        let folder = if session.workspace.is_default() {
-            String::new()
-        } else {
-            format!("env:/{}/", session.workspace)
-        };
-        backend.place() == format!("s3://{}/{folder}{}", mirror.bucket, mirror.key)
-    });
+    let header = estate.read_header().await.map_err(RunError::from)?;
+    let mirrored = header.is_some_and(|header| mirror::is_reliable(session, &header, backend));
     Ok(Box::pin(handover::leave_pointer(backend, held, estate, &store, mirrored)).await)
 }
 
@@ -141,7 +125,8 @@ pub(crate) async fn renew_pointer(
     estate: &Estate,
     header: &EstateHeader,
 ) -> Result<(), Failure> {
-    if !header.has_written_pointer() {
+    // The update of the mirror restores it too.
+    if !header.has_written_pointer() || header.mirrors_state() {
         return Ok(());
     }
     let file = content(session, &session.estate_backend()?).await;

@@ -29,7 +29,7 @@ pub(crate) fn folder(root: &Path) -> PathBuf {
 /// Whether the session's project has settings for a server, running or not.
 pub(crate) fn is_set_up(session: &Session) -> bool {
     project::locate(&session.directory.path, &session.environment).is_ok_and(|(root, project)| {
-        LocalDeployment { project, folder: folder(&root) }.settings().exists()
+        LocalDeployment::new(project, folder(&root)).settings().exists()
     })
 }
 
@@ -82,7 +82,7 @@ impl LocalServer {
     pub(crate) fn find(session: &Session) -> Option<LocalServer> {
         let (root, project) =
             project::locate(&session.directory.path, &session.environment).ok()?;
-        let deployment = LocalDeployment { project, folder: folder(&root) };
+        let deployment = LocalDeployment::new(project, folder(&root));
         let mut file = File::open(deployment.folder.join(ADDRESS_FILE)).ok()?;
         let Err(TryLockError::WouldBlock) = file.try_lock_shared() else { return None };
         let mut text = String::new();

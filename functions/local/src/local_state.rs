@@ -1,5 +1,6 @@
 //! The state file of a `local` backend, with the lock that Terraform takes on it.
 
+use crate::tracked::leads_to_tracked_file;
 use crate::whole_file::{self, Readers};
 use crate::working_directory::{STATE_FILE, WorkingDirectory};
 use async_trait::async_trait;
@@ -12,7 +13,7 @@ use rustix::fs::{FlockOperation, fcntl_lock};
 use rustix::io::Errno;
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub(crate) struct LocalState {
@@ -21,6 +22,13 @@ pub(crate) struct LocalState {
     /// The locked file. Closing any descriptor of a file releases a POSIX lock on it, so reads use
     /// this one.
     locked: Mutex<Option<File>>,
+}
+
+/// Opens a state file, unless Git tracks it.
+pub(crate) fn open_untracked(path: PathBuf) -> Option<Box<dyn StateBackend>> {
+    let path = normalize(&path);
+    let state = LocalState { name: path.display().to_string(), path, locked: Mutex::default() };
+    if state.is_tracked() { None } else { Some(Box::new(state)) }
 }
 
 impl LocalState {
@@ -37,6 +45,15 @@ impl LocalState {
         let is_cached =
             directory.terragrunt.as_ref().is_some_and(|copy| path.starts_with(&copy.cache));
         (!is_cached).then(|| LocalState { path, name, locked: Mutex::default() })
+    }
+
+    pub(crate) fn is_tracked(&self) -> bool {
+        leads_to_tracked_file(&self.path)
+    }
+
+    /// The file's path from a folder, for a command that is run there.
+    pub(crate) fn path_from(&self, folder: &Path) -> &Path {
+        self.path.strip_prefix(folder).unwrap_or(&self.path)
     }
 
     fn locked(&self) -> MutexGuard<'_, Option<File>> {

@@ -5,6 +5,7 @@ use crate::flags::Flags;
 use crate::reporter::to_stderr;
 use jiff::{SignedDuration, Timestamp};
 use std::sync::OnceLock;
+use std::time::Duration;
 
 const FLAG: &str = "lock-timeout";
 
@@ -12,6 +13,7 @@ const FLAG: &str = "lock-timeout";
 pub(crate) struct LockTimeout {
     /// The time until which the command waits. `None` if it does not wait.
     end: Option<Timestamp>,
+    duration: Option<Duration>,
     /// The estate's serial when the command first had to wait.
     waited_from: OnceLock<u64>,
 }
@@ -31,7 +33,13 @@ impl LockTimeout {
             return LockTimeout::default();
         };
         let end = now.saturating_add(duration).unwrap_or(Timestamp::MAX);
-        LockTimeout { end: Some(end), waited_from: OnceLock::new() }
+        let duration = Some(duration.try_into().unwrap_or_default());
+        LockTimeout { end: Some(end), duration, waited_from: OnceLock::new() }
+    }
+
+    /// The flag's value, for a wait that begins after the command's work.
+    pub(crate) fn duration(&self) -> Option<Duration> {
+        self.duration
     }
 
     pub(crate) fn has_time(&self, now: Timestamp) -> bool {

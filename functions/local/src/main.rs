@@ -39,6 +39,7 @@ mod survey;
 mod terminal;
 mod terragrunt;
 mod tested_modules;
+mod tracked;
 mod variables;
 mod waiting;
 mod whole_file;

@@ -3,10 +3,11 @@
 
 use crate::failure::Failure;
 use crate::session::Session;
+use crate::tracked::is_tracked;
 use crate::whole_file::{self, Readers};
 use crate::{waiting, working_directory};
 use backends::RunError;
-use backends::git::{self, GitError};
+use backends::git::GitError;
 use engine_model::environment::identifiers::PlanId;
 use engine_model::record_format::key::{MAX_SEGMENT, encode};
 use engine_transaction::estate::{Estate, SavedResult, SavedResultStatus};
@@ -146,16 +147,6 @@ pub(crate) fn read(path: &Path) -> Result<Vec<u8>, Box<Diagnostic>> {
         return Err(Box::new(Diagnostic::error("A saved result is in Git", detail)));
     }
     std::fs::read(resolved).map_err(unreadable)
-}
-
-fn is_tracked(path: &Path) -> Result<bool, GitError> {
-    let Some((folder, name)) = path.parent().zip(path.file_name()) else { return Ok(false) };
-    let folder = folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
-    if !folder.ancestors().any(|ancestor| ancestor.join(".git").exists()) {
-        return Ok(false);
-    }
-    let name = name.to_string_lossy();
-    Ok(!git::run(&folder, &["--literal-pathspecs", "ls-files", "--", &name])?.is_empty())
 }
 
 /// Warns that a plan does not show the results that an earlier apply in this directory has saved.

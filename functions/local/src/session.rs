@@ -86,6 +86,8 @@ pub(crate) struct ResolverState {
     pub(crate) accepted: AtomicBool,
     /// Whether the command worked from Terraform's state.
     pub(crate) read_terraform: AtomicBool,
+    /// Whether Terraform's state is a mirror that an earlier command has not updated.
+    pub(crate) found_outdated_mirror: AtomicBool,
 }
 
 impl Session {

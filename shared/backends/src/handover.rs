@@ -146,7 +146,7 @@ pub(crate) async fn create_pointer(
 }
 
 /// The pointer for a state that is not a mirror.
-fn pointer_to(estate: &Estate, header: &EstateHeader, store: &str) -> Pointer {
+pub(crate) fn pointer_to(estate: &Estate, header: &EstateHeader, store: &str) -> Pointer {
     Pointer {
         id: header.handover().unwrap_or_default().to_owned(),
         store: store.to_owned(),

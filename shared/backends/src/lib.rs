@@ -12,6 +12,7 @@ pub mod error;
 pub mod git;
 pub mod handover;
 mod locked_mirror;
+pub mod mirror_update;
 pub mod other_workspaces;
 pub mod planned_outputs;
 pub mod pointer;

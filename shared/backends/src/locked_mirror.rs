@@ -5,7 +5,6 @@ use crate::terraform::{BackendError, Held, S3State, StateBackend, retry_while_lo
 use async_trait::async_trait;
 use bytes::Bytes;
 use std::sync::atomic::{AtomicBool, Ordering};
-use values::remedy::PLUMB;
 
 /// Tracks a backend's lock, so that it can be released after an update was cancelled.
 #[derive(Default)]
@@ -43,14 +42,6 @@ impl BackendMirror {
     pub(crate) fn new(state: Box<dyn StateBackend>) -> BackendMirror {
         BackendMirror { state, lock: Lock::default() }
     }
-
-    fn unwritable(&self, problem: String) -> MirrorError {
-        MirrorError::Unreachable { place: self.name(), verb: "written", problem }
-    }
-}
-
-fn is_absent(held: Option<&Held>) -> bool {
-    held.is_none_or(|held| held.content.is_empty())
 }
 
 #[async_trait]
@@ -64,11 +55,6 @@ impl MirrorPlace for BackendMirror {
     }
 
     async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, MirrorError> {
-        if is_absent(over.as_ref()) {
-            return Err(self.unwritable(format!(
-                "the state that points to the records is not there, so the backend's settings may be wrong. If the state was deleted, run `{PLUMB} state pull | terraform state push -` and `{PLUMB} migrate`"
-            )));
-        }
         self.lock.take(&*self.state).await?;
         let written = self.state.write(content, over).await;
         self.release().await?;

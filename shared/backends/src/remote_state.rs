@@ -246,7 +246,7 @@ impl StateFiles {
 fn require_current(place: &str, file: &[u8]) -> Result<(), String> {
     match Pointer::find(file) {
         Some(Pointer { store, estate, mirrored: false, .. }) => Err(format!(
-            "the state in {place} was handed over to the records in {store:?} (estate {estate}), so its outputs may be out of date. Allow this identity to read those records and declare their estate in plumb.toml, or set a state mirror for that estate"
+            "the state in {place} was handed over to the records in {store:?} (estate {estate}), so its outputs may be out of date. Allow this identity to read those records and declare their estate in plumb.toml, or give that estate a state mirror"
         )),
         _ => Ok(()),
     }

@@ -80,11 +80,7 @@ pub(crate) async fn compare(
     if is_known(header) || estate.read_header().await?.as_ref().is_some_and(is_known) {
         return Ok(Comparison::Accounted);
     }
-    // Both sides go through the same writer, which may order or spell a value differently from
-    // Terraform.
-    let theirs = state_file::read(file).ok().and_then(|state| state_file::write(&state, "").ok());
-    let ours = state_as_file(estate, "").await?;
-    if theirs.is_none_or(|theirs| lines(&theirs) != lines(&ours)) {
+    if !has_same_objects(file, &state_as_file(estate, "").await?) {
         return Ok(Comparison::Changed { serial });
     }
     match estate.note_states(header.clone(), KnownState::Superseded, &[fingerprint]).await {
@@ -94,6 +90,33 @@ pub(crate) async fn compare(
         noted => noted?,
     }
     Ok(Comparison::Accounted)
+}
+
+/// Whether a state file has the objects and outputs of one that was written from records.
+pub(crate) fn has_same_objects(file: &[u8], from_records: &[u8]) -> bool {
+    // Both sides go through the same writer, which may order or spell a value differently from
+    // Terraform.
+    let theirs = state_file::read(file).ok().and_then(|state| state_file::write(&state, "").ok());
+    theirs.is_some_and(|theirs| lines(&theirs) == lines(from_records))
+}
+
+/// Whether the file is a version of the state that the records have replaced, and not encrypted.
+pub fn is_own_state(header: &EstateHeader, file: &[u8]) -> bool {
+    let is_related = match Pointer::find(file) {
+        Some(pointer) => header.handover() == Some(&*pointer.id),
+        None => has_lineage_of(header, file),
+    };
+    is_related && state_file::read(file).is_ok()
+}
+
+/// Whether the file is the estate's mirror, and lacks changes that have ended.
+pub fn is_outdated_mirror(header: &EstateHeader, file: &[u8]) -> bool {
+    header.mirrors_state()
+        && header.under_way.is_empty()
+        && parse::<StateVersion>(file).is_some_and(|version| {
+            *version.lineage == *header.lineage.0
+                && version.serial.saturating_add(1) < header.serial
+        })
 }
 
 /// The estate's records as a Terraform state file, labelled as written by `terraform_version`.

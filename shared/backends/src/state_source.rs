@@ -8,7 +8,9 @@ use crate::locked_mirror::{BackendMirror, LockedMirror};
 use crate::other_workspaces::OtherWorkspaces;
 use crate::pointer::Pointer;
 use crate::state_check::{Caveat, check};
-use crate::state_comparison::{has_lineage_of, is_superseded, require_own_pointer};
+use crate::state_comparison::{
+    has_lineage_of, is_outdated_mirror, is_superseded, require_own_pointer,
+};
 use crate::state_content::{StateVersion, fingerprint, has_content, is_empty, parse};
 use crate::state_mirror::{MirrorError, MirrorObject, MirrorPlace};
 use crate::terraform::{
@@ -33,6 +35,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The state that a command uses.
 #[expect(clippy::large_enum_variant, reason = "there is one value per command")]
@@ -74,6 +77,7 @@ pub struct TerraformState {
     files: Arc<dyn FileSystem>,
     clock: Arc<dyn Clock>,
     random: Arc<dyn Random>,
+    is_outdated_mirror: AtomicBool,
 }
 
 impl TerraformState {
@@ -88,7 +92,23 @@ impl TerraformState {
         clock: Arc<dyn Clock>,
         random: Arc<dyn Random>,
     ) -> TerraformState {
-        TerraformState { backend, workspace, name, reader, files, clock, random }
+        let is_outdated_mirror = AtomicBool::new(false);
+        TerraformState {
+            backend,
+            workspace,
+            name,
+            reader,
+            files,
+            clock,
+            random,
+            is_outdated_mirror,
+        }
+    }
+
+    /// Whether the last comparison with the records found that the state is their mirror, and that
+    /// an earlier command has not updated it.
+    pub fn is_outdated_mirror(&self) -> bool {
+        self.is_outdated_mirror.load(Ordering::Relaxed)
     }
 
     /// The source for a command that only shows state. Terraform's state is not read if the estate
@@ -151,6 +171,8 @@ impl TerraformState {
             let facts = StateFacts { is_initialized, ..self.facts(intent, &state).await };
             return Ok(Examined::NoRecords(Box::new(facts), state));
         };
+        let is_outdated = file.is_some_and(|file| is_outdated_mirror(&own_header, file));
+        self.is_outdated_mirror.store(is_outdated, Ordering::Relaxed);
         let compared = async {
             let caveat = check(estate, &own_header, state).await?;
             self.refuse_other_state(estate, caveat.as_ref()).await?;
@@ -342,17 +364,8 @@ impl TerraformState {
         Ok(Box::new(LockedMirror::new(mirror, state)))
     }
 
-    /// Uses this state as the mirror, for `mirror = "backend"`.
+    /// Opens a shared state as the mirror.
     pub async fn as_mirror(&self, estate: &Estate) -> Result<Box<dyn MirrorPlace>, MirrorError> {
-        if let Some(place) = self.path() {
-            let problem =
-                r#"mirror = "backend" needs a shared backend; use mirror = { path = FILE }"#;
-            return Err(MirrorError::Unreachable {
-                place,
-                verb: "written",
-                problem: problem.into(),
-            });
-        }
         // Every recorded setting is required. Without its prefix, a `gcs` backend would write the
         // state's secrets to another object.
         let recorded =
@@ -478,7 +491,7 @@ impl TerraformState {
     }
 
     /// The state file, if the backend is `local`.
-    fn path(&self) -> Option<String> {
+    pub fn path(&self) -> Option<String> {
         (self.backend.kind == BackendSettings::LOCAL).then(|| self.state_file(&self.workspace))
     }
 

@@ -29,7 +29,7 @@ pub(crate) async fn before_writing(
 ) -> Result<Option<Diagnostic>, EstateError> {
     let Some(keys) = former_keys(estate, header).await? else { return Ok(None) };
     let detail = format!(
-        "They were written with {keys}. An apply writes them again with the present settings, even if it has no changes. Keep the former key enabled until plans no longer show this warning."
+        "They were written with {keys}. An apply writes them again with the present key, even if it has no changes. Keep the former key enabled until plans no longer show this warning."
     );
     Ok(Some(Diagnostic::warning(FORMER_KEY, detail)))
 }
@@ -40,7 +40,7 @@ pub(crate) async fn before_writing(
 /// If the store fails.
 pub async fn needs_rewrite(estate: &Estate) -> Result<bool, EstateError> {
     let Some(header) = estate.read_header().await? else { return Ok(false) };
-    Ok(former_keys(estate, &header).await?.is_some())
+    estate.needs_rewrite(&header).await
 }
 
 /// Runs after an apply has committed, so a failure is only a warning.
@@ -69,7 +69,7 @@ pub(crate) async fn after_writing(
 
 async fn encrypt_again(estate: &Estate, header: &EstateHeader) -> Result<(), String> {
     let failed = |error: EstateError| format!("a request failed: {error}");
-    if estate.former_encryptions(header).await.map_err(failed)?.is_empty() {
+    if !estate.needs_rewrite(header).await.map_err(failed)? {
         return Ok(());
     }
     match estate.rewrite_records().await.map_err(failed)? {

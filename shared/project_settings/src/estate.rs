@@ -86,7 +86,6 @@ impl EstateTable {
             }
             _ => Ok(()),
         }?;
-        self.mirror.as_ref().map_or(Ok(()), MirrorTable::check)?;
         self.policy.as_ref().map_or(Ok(()), PolicyTable::check)?;
         EstateName::new(&self.name).map(drop).map_err(|error| error.to_string())
     }
@@ -130,7 +129,8 @@ pub struct Entry {
     approvals: Option<Approvals>,
     /// The policy that checks its plans.
     policy: Option<PolicyTable>,
-    /// Where to keep a [state mirror](docs/reference/settings.md#state-mirror).
+    /// Where to keep a [state mirror](docs/reference/settings.md#state-mirror). By default, it is
+    /// the state that was migrated.
     mirror: Option<MirrorTable>,
     /// Overrides `plans.refresh`.
     refresh: Option<Refresh>,
@@ -150,7 +150,7 @@ impl Entry {
         for text in entry.texts() {
             *text = text.replace(PLACEHOLDER, environment);
         }
-        if let Some(path) = entry.mirror.as_mut().and_then(|mirror| mirror.path.as_mut()) {
+        if let Some(MirrorTable::File(path)) = &mut entry.mirror {
             *path = path.to_string_lossy().replace(PLACEHOLDER, environment).into();
         }
         entry
@@ -164,7 +164,10 @@ impl Entry {
     fn texts(&mut self) -> impl Iterator<Item = &mut String> {
         let single = [&mut self.directory, &mut self.workspace, &mut self.prepare];
         let lists = [&mut self.var_files, &mut self.backend_files, &mut self.depends_on];
-        let object = self.mirror.as_mut().and_then(|mirror| mirror.s3.as_mut());
+        let object = match &mut self.mirror {
+            Some(MirrorTable::Object(object)) => Some(object),
+            _ => None,
+        };
         single
             .into_iter()
             .flatten()

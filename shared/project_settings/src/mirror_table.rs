@@ -9,16 +9,19 @@ use std::fmt;
 use std::path::PathBuf;
 
 const FORMS: &str =
-    r#""backend", or a table with exactly one of path = FILE and s3 = { bucket, key }"#;
+    r#""backend", "off", or a table with exactly one of path = FILE and s3 = { bucket, key }"#;
 
-/// The location of an estate's state mirror. At most one field is set. With neither, which is
-/// written `mirror = "backend"`, the mirror is the state in the estate's own backend.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct MirrorTable {
+/// The location of an estate's state mirror.
+#[derive(Clone, Debug, PartialEq)]
+pub enum MirrorTable {
+    /// The state in the estate's own backend.
+    Backend,
+    /// No mirror, not even the one that a migration would choose.
+    Off,
     /// A file, relative to the estate's directory.
-    pub path: Option<PathBuf>,
+    File(PathBuf),
     /// An S3 object, laid out as in Terraform's `s3` backend.
-    pub s3: Option<MirrorObjectTable>,
+    Object(MirrorObjectTable),
 }
 
 /// The location of a state mirror in S3.
@@ -42,24 +45,6 @@ pub struct MirrorObjectTable {
     pub path_style: bool,
 }
 
-impl MirrorTable {
-    /// Validates the table.
-    ///
-    /// # Errors
-    /// If both `path` and `s3` are set.
-    pub fn check(&self) -> Result<(), String> {
-        match (&self.path, &self.s3) {
-            (Some(_), Some(_)) => Err(format!("mirror must be {FORMS}")),
-            _ => Ok(()),
-        }
-    }
-
-    /// Whether the mirror is the state in the estate's own backend.
-    pub fn is_backend(&self) -> bool {
-        self.path.is_none() && self.s3.is_none()
-    }
-}
-
 impl<'de> Deserialize<'de> for MirrorTable {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<MirrorTable, D::Error> {
         deserializer.deserialize_any(MirrorVisitor)
@@ -76,7 +61,8 @@ impl JsonSchema for MirrorTable {
             "title": "Mirror",
             "description": "The location of a state mirror.",
             "anyOf": [
-                {"const": "backend", "description": "The state in the estate's own shared backend."},
+                {"const": "backend", "description": "The state in the estate's own backend."},
+                {"const": "off", "description": "No mirror, not even after a migration."},
                 Fields::json_schema(generator),
             ],
         })
@@ -105,17 +91,17 @@ impl<'de> Visitor<'de> for MirrorVisitor {
 
     fn visit_str<E: Error>(self, text: &str) -> Result<MirrorTable, E> {
         match text {
-            "backend" => Ok(MirrorTable::default()),
+            "backend" => Ok(MirrorTable::Backend),
+            "off" => Ok(MirrorTable::Off),
             _ => Err(E::custom(format!("mirror must be {FORMS}"))),
         }
     }
 
     fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<MirrorTable, A::Error> {
         match Fields::deserialize(MapAccessDeserializer::new(map))? {
-            Fields { path: None, s3: None } => {
-                Err(Error::custom(format!("mirror must be {FORMS}")))
-            }
-            Fields { path, s3 } => Ok(MirrorTable { path, s3 }),
+            Fields { path: Some(path), s3: None } => Ok(MirrorTable::File(path)),
+            Fields { path: None, s3: Some(object) } => Ok(MirrorTable::Object(object)),
+            _ => Err(Error::custom(format!("mirror must be {FORMS}"))),
         }
     }
 }

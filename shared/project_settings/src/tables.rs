@@ -33,9 +33,10 @@ impl Default for StoreTable {
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct BackendStoreTable {
-    /// Whether a store that was created without its backend's `encrypt`, `kms_key_id` and `acl`
-    /// uses them from now on. A new store always does.
-    pub encrypt_like_state: bool,
+    /// With `false`, the records get no [KMS key](docs/guides/adopt.md#the-kms-key) from the
+    /// backend, and lose the one that they have. With `true`, a store that was created without the
+    /// backend's `encrypt` and `acl` uses those too.
+    pub encrypt_like_state: Option<bool>,
     /// The [requirements on the store](docs/guides/adopt.md#the-contract) to waive.
     pub allow_insecure: Vec<String>,
 }
@@ -78,10 +79,13 @@ pub struct S3Table {
     /// Tags to set on every object.
     #[serde(default)]
     pub tags: BTreeMap<String, String>,
-    /// Whether every write requests server-side encryption, as in an `s3` backend. Otherwise the
-    /// bucket's default applies.
-    #[serde(default)]
-    pub encrypt: bool,
+    /// With `true`, every write requests server-side encryption, as in an `s3` backend. With
+    /// `false`, the bucket's default applies, even to records that had or would inherit a
+    /// [KMS key](docs/guides/adopt.md#the-kms-key).
+    pub encrypt: Option<bool>,
+    /// Whether it is a stack's bucket, whose key the template sets.
+    #[serde(skip)]
+    pub has_fixed_key: bool,
     /// The ARN of the KMS key that every write requests. It implies `encrypt`.
     pub kms_key_id: Option<String>,
     /// The canned ACL of every write, such as `bucket-owner-full-control`.

@@ -45,6 +45,7 @@ pub mod conformance;
 pub mod contract;
 mod counting;
 mod directory;
+mod encryption;
 mod error;
 mod file_range;
 mod key;
@@ -52,7 +53,6 @@ mod key;
 pub mod kubernetes;
 mod memory;
 mod method;
-mod object_writer;
 mod record_store;
 mod remedy;
 #[cfg(feature = "s3")]
@@ -64,12 +64,12 @@ mod version;
 pub use artifact_store::{ArtifactEntry, ArtifactStore, PutMode};
 pub use counting::{Call, CountingStore, Counts};
 pub use directory::{DirectoryArtifacts, DirectoryStore, Opening, ProcessLock};
+pub use encryption::Encryption;
 pub use error::{FileOperation, StoreError};
 pub use file_range::read_file_range;
 pub use key::{Key, KeyFault, MAX_KEY_LENGTH};
 pub use memory::{MemoryArtifacts, MemoryStore};
 pub use method::Method;
-pub use object_writer::{Encryption, ObjectWriter};
 pub use record_store::{BulkRead, Entry, Hold, HoldGuard, Record, RecordStore};
 pub use service_refusal::{
     Blame, BlameKind, Denial, KeyProblem, PolicyKind, RefusalCause, ServiceRefusal,

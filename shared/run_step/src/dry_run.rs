@@ -70,7 +70,14 @@ impl Problem {
 pub fn stores(records: Option<Arc<dyn RecordStore>>, artifacts: Arc<dyn ArtifactStore>) -> Stores {
     let records = records.unwrap_or_else(|| Arc::new(MemoryStore::new()));
     let records = Arc::new(ReadOnly { store: records, known: Mutex::default() });
-    Stores { records, artifacts, journals: Journals::Records, contract: None, object_writer: None }
+    Stores {
+        records,
+        artifacts,
+        journals: Journals::Records,
+        contract: None,
+        object_writer: None,
+        state_key: Arc::default(),
+    }
 }
 
 struct ReadOnly {

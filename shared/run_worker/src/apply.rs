@@ -187,9 +187,15 @@ async fn resolve_doubts(
     let resolution = Resolution { context, source, variables, approved_by, has_begun };
     let answer = Box::pin(resolution.apply(step, unresolved, prepared.plan_file)).await;
     step.redact(&prepared.inputs);
-    if matches!(answer, Ok(Answer::Success { .. })) {
-        let warning = prepared.update_mirror().await;
-        let output = warning_output(step, warning)?;
+    if matches!(answer, Ok(Answer::Success { .. }))
+        && let Some(header) = context.estate.read_header().await.map_err(RunError::from)?
+    {
+        let diagnostics = Box::pin(prepared.mirror(step).keep(&header)).await.into_iter().collect();
+        let output =
+            StepOutput::default().diagnostics(&diagnostics, &Sources::new(), &step.redactor)?;
+        if diagnostics.has_errors() {
+            return step.failed("apply", output).await;
+        }
         step.note(output, |_| {}).await?;
     }
     answer
@@ -262,7 +268,7 @@ async fn finish(
 }
 
 /// Updates the copies of the records: the state mirror, the shared outputs and the inventory. Adds
-/// their warnings to the outcome.
+/// their diagnostics to the outcome.
 async fn publish(
     step: &mut Step<'_>,
     deployment: &Deployment,
@@ -270,8 +276,8 @@ async fn publish(
     outcome: &mut ApplyOutcome,
 ) -> Result<(), StepError> {
     let estate = &prepared.context.estate;
-    if outcome.header.is_some() {
-        outcome.diagnostics.extend(prepared.update_mirror().await);
+    if let Some(header) = &outcome.header {
+        outcome.diagnostics.extend(Box::pin(prepared.mirror(step).keep(header)).await);
     }
     let bundle = &prepared.checkout.bundle;
     dependencies::record_read_by_apply(step, deployment, bundle, &prepared.inputs).await?;

@@ -107,6 +107,9 @@ impl DeployedState {
             checkout: committed,
         };
         context.estate = context.estate.clone().for_owner(module.owner().map_err(RunError::from)?);
+        if let Some(key) = module.backend.kms_key() {
+            step.stores.state_key.get_or_init(|| key);
+        }
         let environment = &mut context.environment;
         environment.workspace = module.backend.workspace_value(inputs.workspace.as_str()).into();
         let clock = environment.clock.clone();
@@ -126,7 +129,7 @@ impl DeployedState {
         Ok(DeployedState { resolver, resolution, facts, terraform })
     }
 
-    fn lookup(&self) -> Lookup<'_> {
+    pub(crate) fn lookup(&self) -> Lookup<'_> {
         Lookup { resolver: &self.resolver, resolution: &self.resolution, caller: &self.facts }
     }
 
@@ -156,6 +159,11 @@ impl DeployedState {
             }
             Selection::Empty | Selection::Unknown(_) | Selection::Elsewhere(_) => Ok(None),
         }
+    }
+
+    /// Whether an apply has to update Terraform's state, even if it changes nothing.
+    pub(crate) fn is_outdated_mirror(&self) -> bool {
+        !self.facts.is_local && self.terraform.is_outdated_mirror()
     }
 
     pub(crate) fn backend(&self) -> &BackendSettings {

@@ -71,8 +71,7 @@ pub(super) async fn run(
             mirror::recognize_before(&session, &name).await;
             let result = apply(&session, &flags, kind).await;
             let code = verdict_exit_code::conclude(&session, &flags, result, &name);
-            super::finish(&session, &name).await;
-            code
+            super::finish(&session, &name, code).await
         }
         Err(code) => code,
     }

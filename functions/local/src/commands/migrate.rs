@@ -1,18 +1,18 @@
 //! `plumb migrate`: copies a Terraform state into the record store.
 
-use super::dropped_encryption;
 use super::keep_records::all_workspaces;
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::handover;
 use crate::invocation::Invocation;
+use crate::mirror;
 use crate::resolver::CommandFacts;
 use crate::session::Session;
 use backends::RunError;
 use backends::handover::{HandoverError, accounted_serial};
 use backends::pointer::Pointer;
-use backends::resolver::{Intent, MissingPointer, Occasion, Resolution};
+use backends::resolver::{Intent, MissingPointer, Occasion, Resolution, RootModule};
 use backends::state_comparison::{have_same_lineage, require_own_pointer};
 use backends::state_content::is_empty;
 use backends::terraform::{BackendError, BackendSettings, BackendState, StateBackend};
@@ -23,7 +23,6 @@ use handlers::state_edits::migrate::{Migration, TakenOver};
 use language::diagnostics::Diagnostic;
 use records::Opening;
 use records::contract::ContractError;
-use std::collections::BTreeSet;
 use values::remedy::{PLUMB, Remedy};
 
 const FAILED: &str = "Failed to migrate the state";
@@ -134,9 +133,13 @@ pub(super) async fn migrate(
     if let Some(Ok(backend)) = &locked {
         handover::unlock(session, &**backend).await;
     }
-    let missing = outcome?;
+    let HandedOver { missing, is_first } = outcome?;
     let unregistered = session.try_to_register(&session.workspace, Occasion::Migration).await?;
-    report(session, missing.or(unregistered), mode).map(|()| Outcome::Migrated)
+    report(session, missing.or(unregistered), mode)?;
+    if !is_first {
+        mirror::keep_after_migration(session).await?;
+    }
+    Ok(Outcome::Migrated)
 }
 
 /// Makes this repository the owner of the records of all the estate's workspaces.
@@ -183,18 +186,21 @@ async fn without_state(session: &Session, mode: Mode<'_>) -> Result<bool, Failur
     if state.file.is_some_and(|file| !is_empty(&file) || Pointer::find(&file).is_some()) {
         return Ok(false);
     }
-    let has_records = existing_records(session).await?.is_some();
+    let existing = existing_records(session).await?;
+    let has_records = existing.is_some();
     if !has_records && matches!(mode, Mode::Alone) {
         return Ok(false);
     }
     let selection =
         session.select(&session.resolve().await?, Intent::Plan(NewEstate::NotDeclared)).await?;
-    if has_records {
-        report(
-            session,
-            session.try_to_register(&session.workspace, Occasion::Migration).await?,
-            mode,
-        )?;
+    if let Some((estate, _)) = existing {
+        let missing = session.try_to_register(&session.workspace, Occasion::Migration).await?;
+        let file = handover::content(session, &session.estate_backend()?).await;
+        report(session, missing, mode)?;
+        if file.is_some() {
+            mirror::choose(session, &estate, file.as_deref()).await?;
+            mirror::keep_after_migration(session).await?;
+        }
     } else {
         session.estate_in(selection).await?;
     }
@@ -228,13 +234,19 @@ struct Source {
     is_chosen: bool,
 }
 
+struct HandedOver {
+    missing: Option<MissingPointer>,
+    /// Whether the records were just copied from the state, which is therefore up to date.
+    is_first: bool,
+}
+
 async fn hand_over(
     session: &Session,
     Source { name, file, is_file, is_chosen }: Source,
     mode: Mode<'_>,
     settings: &BackendSettings,
     locked: Option<&Locked>,
-) -> Result<Option<MissingPointer>, Failure> {
+) -> Result<HandedOver, Failure> {
     let existing = existing_records(session).await?;
     if existing.is_none() {
         let resolution = session.resolve().await?;
@@ -279,10 +291,12 @@ async fn hand_over(
     }
     session.list_workspace().await?;
     session.reporter.report(taken.warnings);
-    if taken.records.is_some() {
-        let store = session.default_project()?.project.store;
-        session.reporter.report(dropped_encryption::warning(&store, settings, BTreeSet::new()));
-    }
+    let present = match locked {
+        Some(Ok(backend)) => backend.read().await.ok().flatten().map(|held| held.content),
+        Some(Err(error)) if error.is_ever_writable() => handover::content(session, settings).await,
+        _ => None,
+    };
+    mirror::choose(session, &to, present.as_deref()).await?;
     let (pointer, missing) = match locked {
         Some(Ok(backend)) => match point_to(session, &**backend, &to, is_file).await? {
             Ok(message) => (message, None),
@@ -291,18 +305,30 @@ async fn hand_over(
         Some(Err(error)) => (None, Some(MissingPointer::from_backend_error(error))),
         None => (None, None),
     };
+    if missing.as_ref().is_some_and(|missing| !missing.is_repairable) {
+        to.choose_mirror(false).await.map_err(RunError::from)?;
+    }
+    let header = to.read_header().await.map_err(RunError::from)?;
+    let is_mirror = header.is_some_and(|header| header.mirrors_state());
+    let outlook = if is_mirror {
+        "Plumbline keeps Terraform's state up to date as a mirror. Stop applying with Terraform.\n"
+    } else if taken.records.is_some() {
+        "Once you apply with Plumbline, stop using Terraform on this state, because Terraform does not see Plumbline's changes.\n"
+    } else {
+        ""
+    };
     let destination = format!("{} (estate {})", to.location(), to.name());
     session.reporter.say(&match taken.records {
         None => format!(
-            "The state in {name} was already migrated to {destination}.\n{}",
+            "The state in {name} was already migrated to {destination}.\n{}{outlook}",
             pointer.unwrap_or_default()
         ),
         Some(count) => format!(
-            "Migrated {name} to {destination}.\nRecords copied and verified: {count}. {}\nRun \"{PLUMB} plan\" to confirm that there are no changes.\nOnce you apply with Plumbline, stop using Terraform on this state, because Terraform does not see Plumbline's changes.\n",
+            "Migrated {name} to {destination}.\nRecords copied and verified: {count}. {}\nRun \"{PLUMB} plan\" to confirm that there are no changes.\n{outlook}",
             pointer.as_deref().unwrap_or("The Terraform state was not modified.\n")
         ),
     });
-    Ok(missing)
+    Ok(HandedOver { missing, is_first: taken.records.is_some() })
 }
 
 /// Fills in the backend settings that the records lack, such as the host of HCP Terraform.
@@ -373,7 +399,10 @@ async fn record(
     name: &str,
     file: &[u8],
 ) -> Result<(Estate, TakenOver), Failure> {
-    let Resolution { module, location } = session.resolve().await?;
+    let Resolution { module, mut location } = session.resolve().await?;
+    if location.is_in_project_bucket() {
+        location = location.inheriting(kms_key_of_state(session, &module).await);
+    }
     let (to, terms) = session.create(&location).await?;
     let migration = Migration { file, name, to: &to, terms: terms.as_ref() };
     let outcome = migration.run(&session.principal()).await;
@@ -385,14 +414,20 @@ async fn record(
         error.detail.push_str("\n\nRecords go next to the state because plumb.toml sets no store. For that bucket, allow_insecure belongs in the table [backend_store] of plumb.toml. To use another store, set [store.s3] or [store.dir].");
         return Err(error.into());
     }
-    let taken = outcome?;
-    if module.backend.string("kms_key_id").is_some() {
-        let detail = "Records are encrypted with the bucket's default encryption. To protect them with the backend's key, make it the bucket's default key.";
-        session
-            .reporter
-            .report([Diagnostic::warning("kms_key_id does not apply to records", detail)]);
+    Ok((to, outcome?))
+}
+
+/// The key that a state in S3 has without a setting, as from its bucket's default.
+async fn kms_key_of_state(session: &Session, module: &RootModule) -> Option<String> {
+    if module.backend.kind != "s3" || module.backend.kms_key().is_some() {
+        return None;
     }
-    Ok((to, taken))
+    let key = match session.resolver().bucket(&module.backend).await {
+        Ok(bucket) => bucket.kms_key_of(module.workspace.as_str()).await,
+        Err(error) => Err(error),
+    };
+    // The state was then given as a file.
+    key.inspect_err(|error| tracing::debug!(%error, "cannot read the state's key")).ok()?
 }
 
 /// Where Terraform keeps a state.

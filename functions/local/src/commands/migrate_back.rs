@@ -2,11 +2,15 @@
 
 use crate::failure::Failure;
 use crate::handover;
+use crate::local_state::LocalState;
 use crate::resolver::saved_answer;
 use crate::session::Session;
+use backends::RunError;
 use backends::error::sentence;
 use backends::handover::{HandoverError, give_back};
+use backends::terraform::BackendSettings;
 use records::Opening;
+use values::quote::shell_word;
 use values::remedy::PLUMB;
 use views::product::TERRAFORM_VERSION;
 
@@ -25,6 +29,9 @@ pub(super) async fn run(session: &Session) -> Result<u8, Failure> {
         return Err(Failure::error(FAILED, detail));
     };
     let settings = session.estate_backend()?;
+    if estate.origin().await.map_err(RunError::from)?.is_some_and(|origin| origin.has_history) {
+        refuse_tracked_file(session, &settings)?;
+    }
     let backend =
         handover::lock(session, &settings, "plumb migrate -back").await.map_err(failed)?;
     let written = Box::pin(give_back(&*backend, &estate, TERRAFORM_VERSION)).await;
@@ -39,6 +46,21 @@ pub(super) async fn run(session: &Session) -> Result<u8, Failure> {
         handover::backup_note(&written),
     ));
     Ok(0)
+}
+
+fn refuse_tracked_file(session: &Session, settings: &BackendSettings) -> Result<(), Failure> {
+    if settings.kind == BackendSettings::LOCAL
+        && let Some(state) = LocalState::locate(&session.directory, settings, &session.workspace)
+        && state.is_tracked()
+    {
+        let path = state.path_from(&session.environment.started_in).to_string_lossy();
+        let detail = format!(
+            "Git tracks {path}, so the next commit would publish every secret in the records. Nothing was changed.\n\nRun `git rm --cached {}`, add the file to .gitignore, and run the same command again. If you do want the state in Git, add it back afterwards.",
+            shell_word(&path)
+        );
+        return Err(Failure::error(FAILED, detail));
+    }
+    Ok(())
 }
 
 fn failed(error: impl Into<HandoverError>) -> Failure {

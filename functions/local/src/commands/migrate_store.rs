@@ -1,6 +1,5 @@
 //! `plumb migrate-store`: moves an estate's records to another store.
 
-use super::dropped_encryption;
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
@@ -14,12 +13,11 @@ use backends::resolver::{Claim, Location, Occasion, Resolution, RootModule, esta
 use backends::terraform::NEXT_TO_STATE;
 use engine_model::record_format::key::{EstateName, encode};
 use engine_model::state::existing_state::DEFAULT_WORKSPACE;
-use engine_transaction::estate::{Estate, EstateError};
+use engine_transaction::estate::Estate;
 use handlers::state_edits::migrate_store::StoreMigration;
 use project_settings::workspace::SEPARATOR;
 use project_settings::{Project, unnamed_estate};
-use records::{Encryption, Opening};
-use std::collections::BTreeSet;
+use records::Opening;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -53,6 +51,7 @@ async fn migrate(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             .require_store(&Resolution { module: module.clone(), location: destination.clone() })
             .await?;
     }
+    let destination = destination.inheriting(from.kms_key().await.map_err(RunError::from)?);
     let (to, terms) = session.create(&destination).await?;
     let migration = StoreMigration { from: &from, to: &to, terms: terms.as_ref() };
     if flags.switch("abandon", false) {
@@ -63,12 +62,7 @@ async fn migrate(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     if destination.is_next_to_state() {
         Box::pin(session.terraform_state()?.refuse_unrelated(&from)).await?;
     }
-    let encryptions = encryptions_of(&from).await?;
-    let mut migrated = migration.run().await?;
-    if migrated.records.is_some() {
-        let store = &module.project.store;
-        migrated.warnings.extend(dropped_encryption::warning(store, &module.backend, encryptions));
-    }
+    let migrated = migration.run().await?;
     // Records that were next to a state do not name their backend. They must now, because
     // `terraform_remote_state` in other estates finds them by it.
     if to.origin().await.map_err(RunError::from)?.is_some_and(|origin| origin.backend.is_none()) {
@@ -103,15 +97,6 @@ async fn migrate(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         ),
     });
     Ok(0)
-}
-
-/// The encryptions of the records. Those of a copy that has begun are not known.
-async fn encryptions_of(estate: &Estate) -> Result<BTreeSet<Encryption>, RunError> {
-    match estate.read_header().await {
-        Ok(Some(header)) => Ok(header.encryptions()),
-        Ok(None) | Err(EstateError::Sealed { .. }) => Ok(BTreeSet::new()),
-        Err(error) => Err(error.into()),
-    }
 }
 
 fn place(estate: &Estate) -> String {

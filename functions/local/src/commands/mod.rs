@@ -10,7 +10,6 @@ mod declared_modules;
 mod dismiss;
 mod doctor;
 mod drift;
-mod dropped_encryption;
 mod estate_directory;
 mod explain;
 mod fmt;
@@ -286,17 +285,18 @@ async fn run_in_session(
             mirror::recognize_before(&session, &name).await;
             let result = work(&session, &flags).await;
             let code = session.conclude(result, &name);
-            finish(&session, &name).await;
-            code
+            finish(&session, &name, code).await
         }
         Err(code) => code,
     }
 }
 
 /// Updates the state mirror and the other data that follows the records, even after a failure.
-async fn finish(session: &Session, command: &str) {
-    mirror::keep_after(session, command).await;
+/// Returns the exit code, which is no longer 0 if the mirror is out of date.
+async fn finish(session: &Session, command: &str, code: u8) -> u8 {
+    let code = mirror::keep_after(session, command, code).await;
     Box::pin(saved_answer::save(session, command)).await;
+    code
 }
 
 /// The error for a directory without configuration files.

@@ -5,6 +5,7 @@ use crate::failure::Failure;
 use crate::fault_injection::clock_of_schedules;
 use crate::flags::{Flags, UsageError};
 use crate::invocation::Invocation;
+use crate::local_state;
 use crate::serve::{HttpServer, Job, LocalFunctions, Log, Responder, Scheduler, Slots, Steps};
 use crate::session::Session;
 use crate::signals::Signals;
@@ -17,7 +18,7 @@ use records::{DirectoryStore, Hold, Key, Opening, RecordStore};
 use run_api::Api;
 use run_model::deployment::Deployment;
 use run_step::environment::function::{API_VARIABLE, FunctionEnvironment};
-use run_step::environment::local::{AccessTokens, Handover, LocalDeployment, NewToken};
+use run_step::environment::local::{AccessTokens, Handover, LocalDeployment, NewToken, StateFiles};
 use run_step::environment::provider_mirror::UnpackedChecksums;
 use run_step::environment::step_folder::StepFolder;
 use state_machine::schedule::Schedule;
@@ -230,7 +231,8 @@ pub(super) fn deployment(root: &Path, mut project: Project) -> Result<LocalDeplo
     if let Some(project_settings::ArtifactsTable::Dir(table)) = &mut project.artifacts {
         table.path = Some(root.join(table.path.clone().unwrap_or_else(|| STORE.into())));
     }
-    Ok(LocalDeployment { project, folder: local_server::folder(root) })
+    let state_files = Some(StateFiles { root: root.to_owned(), open: local_state::open_untracked });
+    Ok(LocalDeployment { project, folder: local_server::folder(root), state_files })
 }
 
 pub(super) fn not_set_up(detail: String) -> Failure {

@@ -102,6 +102,9 @@ impl Session {
             }
             selection => selection?,
         };
+        self.resolving
+            .found_outdated_mirror
+            .store(terraform.is_outdated_mirror(), Ordering::Relaxed);
         if let Selection::Terraform { warning, .. } = &mut selection {
             self.resolving.read_terraform.store(true, Ordering::Relaxed);
             warn_on_stderr(warning.take());

@@ -40,7 +40,7 @@ fn a_checkout_without_the_records_stops_and_never_advises_a_second_migration() {
         output.assert_refused(HANDED_OVER);
         assert!(!flat(&output.stderr).contains("plumb migrate`"), "{}", output.stderr);
     }
-    team.reader().run(&["plan"]).assert_refused(HANDED_OVER);
+    team.reader().succeed(&["plan"]);
 }
 
 #[test]
@@ -52,8 +52,8 @@ fn a_state_that_cannot_be_written_gets_its_pointer_later_and_a_second_copy_then_
         assert!(scene.succeed(&["migrate"]).stdout.contains(UNPROTECTED));
     }
     team.bucket().pass_all();
-    apply(&checkouts[0], "new");
     assert!(checkouts[0].succeed(&["migrate"]).stdout.contains("now points to the records"));
+    apply(&checkouts[0], "new");
     assert_eq!(output(&checkouts[0]), "new");
     for command in [&["plan"][..], &["migrate"], &["migrate", "-back"]] {
         checkouts[1].run(command).assert_refused("two sets of records");
@@ -236,8 +236,8 @@ fn a_mirror_keeps_the_pointer_and_a_pulled_state_can_replace_it() {
         assert!(team.has_pointer() && pulled["serial"].as_u64() > team.state()["serial"].as_u64());
     }
     team.bucket().put("net.tflock", LOCK);
-    let printed = flat(&scene.succeed(&["apply", "-auto-approve", "-var=v=later"]).stdout);
-    assert!(printed.contains("locked by grace@host"), "{printed}");
+    let applied = scene.run(&["apply", "-auto-approve", "-var=v=later", "-lock-timeout=0s"]);
+    applied.assert_refused("locked by grace@host");
     assert_eq!(team.state()["outputs"]["o"]["value"], "new");
 
     let main = scene.read("main.tf");
@@ -245,7 +245,8 @@ fn a_mirror_keeps_the_pointer_and_a_pulled_state_can_replace_it() {
         "main.tf",
         &String::from_utf8(main).unwrap().replace("use_lockfile = true", "").into_bytes(),
     );
-    scene.write("plumb.toml", format!("{OWN_STORE}[estates.net]\ndirectory = \".\"\n").as_bytes());
+    let project = format!("{OWN_STORE}[estates.net]\ndirectory = \".\"\nmirror = \"off\"\n");
+    scene.write("plumb.toml", project.as_bytes());
     scene.succeed(&["migrate"]);
     team.reader().run(&["plan"]).assert_refused(HANDED_OVER);
 }

@@ -16,6 +16,7 @@ mod commit_order;
 mod completing;
 mod computed_providers;
 mod conformance;
+mod default_mirror;
 mod doctor;
 mod doctor_estates;
 mod doctor_findings;

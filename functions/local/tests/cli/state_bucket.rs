@@ -112,18 +112,17 @@ fn a_key_without_encrypt_has_no_effect() {
 }
 
 #[test]
-fn a_released_store_keeps_its_encryption_until_told() {
+fn a_released_store_inherits_the_key_but_not_the_acl() {
     let team = Team::s3("default", ENCRYPTED);
     let scene = released_store(&team);
+    let mut record: Value =
+        serde_json::from_slice(&team.bucket().get(HEADER_RECORD).unwrap()).unwrap();
+    record.as_object_mut().unwrap().retain(|name, _| name != "encryptions" && name != "kms_key");
+    team.bucket().put(HEADER_RECORD, record.to_string());
     apply(&scene, "1");
-    assert!(uploads(team.bucket()).iter().all(|upload| header(upload, KEY_HEADER).is_none()));
-    let report = flat(&scene.run(&["contract", "check"]).stdout);
-    assert!(report.contains("encrypt_like_state = true"), "{report}");
-
-    require_key(team.bucket());
-    let denied = scene.run(&["apply", "-auto-approve", "-var=v=2"]);
-    denied.assert_refused(&format!("requires the header {KEY_HEADER} with the value {KEY}"));
-    denied.assert_refused("encrypt_like_state = true");
+    for upload in uploads(team.bucket()) {
+        assert_eq!((header(&upload, KEY_HEADER), header(&upload, "x-amz-acl")), (Some(KEY), None));
+    }
 
     let project = format!("[backend_store]\nencrypt_like_state = true\n{WAIVERS}");
     scene.write("plumb.toml", project.as_bytes());
@@ -174,12 +173,6 @@ fn setup_writes_the_backends_encryption() {
     scene.write("plumb.toml", project.as_bytes());
     as_ada(&scene, &["-chdir=net", "migrate"]);
     assert_encrypted(team.bucket());
-
-    let doctor = || flat(&scene.run_with(&["doctor"], &ada(), "").stdout);
-    assert!(!doctor().contains("lack the encryption"));
-    scene.write("plumb.toml", project.replace(ENCRYPTED, "encrypt = true").as_bytes());
-    let printed = doctor();
-    assert!(printed.contains("lack the encryption") && printed.contains(KEY), "{printed}");
 }
 
 /// Gives the bucket the lifecycle rules of the command in a refusal.
@@ -360,6 +353,8 @@ fn a_new_key_reaches_unchanged_records() {
 /// Refuses to read the objects that were not written since the last call, until they are.
 fn disable_former_key(bucket: &BucketServer) {
     let mut former = BTreeSet::from_iter(bucket.keys());
+    // The state has the new key as a mirror.
+    former.remove("net");
     for upload in uploads(bucket) {
         former.remove(&upload.key);
     }
@@ -472,21 +467,123 @@ fn no_record_is_rewritten_under_another_run() {
     assert!(printed.contains("another run is using the estate"), "{printed}");
 }
 
-#[test]
-fn a_move_names_the_key_that_it_drops() {
-    for (settings, warns) in [("", true), (ENCRYPTED, false)] {
-        let team = Team::s3("default", ENCRYPTED);
-        let scene = team.checkout(&format!("[backend_store]\n{WAIVERS}"));
-        scene.succeed(&["migrate"]);
-        scene.write("plumb.toml", store_table(&team, settings).as_bytes());
-        let moved = scene.succeed(&["migrate-store", "-from=s3://records/net.plumb"]);
+/// The KMS keys that the uploads since the last call have requested.
+fn requested_keys(bucket: &BucketServer) -> BTreeSet<Option<String>> {
+    let mut uploads = uploads(bucket);
+    uploads.retain(|upload| !upload.key.contains('~'));
+    uploads.iter().map(|upload| upload.headers.get(KEY_HEADER).cloned()).collect()
+}
 
-        let direct = Team::s3("default", ENCRYPTED);
-        let migrated = direct.checkout(&store_table(&direct, settings)).succeed(&["migrate"]);
-        for output in [moved, migrated] {
-            let printed = flat(&(output.stdout + &output.stderr));
-            assert_eq!(printed.contains(&format!("kms_key_id = \"{KEY}\"")), warns, "{printed}");
+fn only(key: Option<&str>) -> BTreeSet<Option<String>> {
+    [key.map(str::to_owned)].into()
+}
+
+fn set_default_key(bucket: &BucketServer, key: &str) {
+    let default = json!({ "SSEAlgorithm": "aws:kms", "KMSMasterKeyID": key });
+    let rules = json!({ "Rule": { "ApplyServerSideEncryptionByDefault": default } });
+    bucket.set("encryption", &element("ServerSideEncryptionConfiguration", &rules));
+}
+
+#[test]
+fn records_inherit_the_key_of_their_state() {
+    for (settings, default_key, expected) in [
+        ("", None, Some(KEY)),
+        ("encrypt = true", Some(NEW_KEY), Some(KEY)),
+        ("", Some(NEW_KEY), None),
+        ("encrypt = false", None, None),
+    ] {
+        let team = Team::s3("default", ENCRYPTED);
+        if let Some(key) = default_key {
+            set_default_key(team.bucket(), key);
         }
+        let scene = team.checkout(&store_table(&team, settings));
+        scene.succeed(&["migrate"]);
+        apply(&scene, "1");
+        assert_eq!(requested_keys(team.bucket()), only(expected), "{settings} {default_key:?}");
+    }
+}
+
+#[test]
+fn an_inherited_key_follows_the_state() {
+    let team = Team::s3("default", ENCRYPTED);
+    let scene = with_new_key(&team, &store_table(&team, ""));
+    apply(&scene, "0");
+    assert_eq!(not_rewritten(team.bucket()), Vec::<String>::new());
+}
+
+#[test]
+fn a_move_keeps_the_key() {
+    let team = Team::s3("default", "");
+    let old = store_table(&team, &format!("prefix = 'old'\nkms_key_id = {KEY:?}"));
+    let scene = team.checkout(&old);
+    scene.succeed(&["migrate"]);
+    scene.write("old.toml", old.as_bytes());
+    scene.write("plumb.toml", store_table(&team, "").as_bytes());
+    team.bucket().take_received();
+    scene.succeed(&["migrate-store", "-from=old.toml"]);
+    apply(&scene, "1");
+    assert_eq!(requested_keys(team.bucket()), only(Some(KEY)));
+}
+
+#[test]
+fn only_a_setting_removes_a_key() {
+    for has_own_store in [false, true] {
+        let team = Team::s3("default", if has_own_store { "" } else { ENCRYPTED });
+        let beside = |line| format!("[backend_store]\n{WAIVERS}{line}\n");
+        let [with_key, without, declining] = if has_own_store {
+            [ENCRYPTED, "", "encrypt = false"].map(|line| store_table(&team, line))
+        } else {
+            ["", "", "encrypt_like_state = false"].map(beside)
+        };
+        team.checkout(&with_key).succeed(&["migrate"]);
+        let colleague = team.checkout(&without);
+        colleague.write("main.tf", team.main_tf().replace(ENCRYPTED, "").as_bytes());
+        colleague.succeed(&["plan", "-out=saved", "-var=v=1"]);
+        colleague.succeed(&["apply", "saved"]);
+        assert_eq!(requested_keys(team.bucket()), only(Some(KEY)));
+
+        colleague.write("plumb.toml", declining.as_bytes());
+        apply(&colleague, "2");
+        colleague.write("plumb.toml", without.as_bytes());
+        apply(&colleague, "3");
+        assert_eq!(requested_keys(team.bucket()), only(None));
+    }
+}
+
+#[test]
+fn a_state_keeps_its_key_in_a_checkout_without_the_setting() {
+    let team = Team::s3("default", ENCRYPTED);
+    team.checkout(&format!("[backend_store]\n{WAIVERS}")).succeed(&["migrate"]);
+    let colleague = team.checkout(&format!("[backend_store]\n{WAIVERS}"));
+    colleague.write("main.tf", team.main_tf().replace(ENCRYPTED, "").as_bytes());
+    require_key(team.bucket());
+    apply(&colleague, "1");
+    assert_eq!(team.state()["outputs"]["o"]["value"], "1");
+}
+
+#[test]
+fn a_new_default_key_reaches_unchanged_records() {
+    for first_key in [Some(KEY), None] {
+        let team = Team::s3("default", "");
+        if let Some(key) = first_key {
+            set_default_key(team.bucket(), key);
+        }
+        let scene = team.checkout(&store_table(&team, ""));
+        scene.write("things.tf", b"resource \"terraform_data\" \"a\" {}\n");
+        scene.succeed(&["migrate"]);
+        apply(&scene, "0");
+        let is_rewritten = || {
+            team.bucket().take_received();
+            apply(&scene, "0");
+            uploads(team.bucket()).iter().any(|upload| upload.key.contains("/r/i/"))
+        };
+        let warns = || flat(&scene.succeed(&["plan"]).stdout).contains(KEY);
+        assert!(!is_rewritten() && !warns());
+
+        set_default_key(team.bucket(), NEW_KEY);
+        assert_eq!(warns(), first_key.is_some());
+        assert!(is_rewritten());
+        assert!(!is_rewritten() && !warns());
     }
 }
 
@@ -511,7 +608,7 @@ fn doctor_checks_stores_next_to_states() {
     for estates in ["", "[estates.net]\ndirectory = \".\"\n"] {
         scene.write("plumb.toml", format!("[backend_store]\n{WAIVERS}{estates}").as_bytes());
         let report = flat(&scene.run_with(&["doctor"], &ada(), "").stdout);
-        assert!(report.contains("encrypt_like_state = true"), "{report}");
+        assert!(report.contains("lifecycle"), "{report}");
     }
 }
 

@@ -53,16 +53,13 @@ fn what_is_not_ours_is_not_overwritten() {
     let other = r#"{"version":4,"serial":1,"lineage":"another","outputs":{},"resources":[]}"#;
     for (content, message) in [(other, "a different lineage"), ("text", "not a Terraform state")] {
         scene.write("app.tfstate", content.as_bytes());
-        let applied = scene.succeed(&["apply", "-auto-approve"]).stdout;
-        assert!(applied.contains("The state mirror is out of date"), "{applied}");
-        assert!(crate::scene::flat(&applied).contains(message), "{applied}");
+        scene.run(&["apply", "-auto-approve"]).assert_refused(message);
         assert_eq!(scene.read("app.tfstate"), content.as_bytes());
     }
     let mut newer = scene.succeed(&["state", "pull"]).json();
     newer["serial"] = 1000.into();
     scene.write("app.tfstate", newer.to_string().as_bytes());
-    let applied = scene.succeed(&["apply", "-auto-approve"]).stdout;
-    assert!(crate::scene::flat(&applied).contains("a newer state (serial 1000)"), "{applied}");
+    scene.run(&["apply", "-auto-approve"]).assert_refused("a newer state (serial 1000)");
     assert_eq!(json(&scene.read("app.tfstate")), newer);
     scene.write("plumb.toml", b"[estates.app]\ndirectory = \".\"\nmirror = {}\n");
     scene.run(&["plan"]).assert_refused("exactly one of path");

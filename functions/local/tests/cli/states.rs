@@ -45,6 +45,8 @@ enum Fault {
     WrongMessage,
     /// A migrated state has no pointer, or one that went back still has it.
     WrongPointer,
+    /// A command has added objects to a state file that Git tracks.
+    SecretsInGit,
     Crash,
 }
 

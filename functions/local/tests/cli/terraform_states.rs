@@ -290,8 +290,8 @@ fn a_mirror_replaces_only_what_was_migrated_or_mirrored() {
     theirs["outputs"]["o"]["value"] = "theirs".into();
     scene.write("mirror", theirs.to_string().as_bytes());
     for value in ["-var=v=three", "-var=v=four"] {
-        let printed = flat(&scene.succeed(&["apply", "-auto-approve", value]).stdout);
-        assert!(printed.contains("that another tool has written"), "{printed}");
+        let applied = scene.run(&["apply", "-auto-approve", value]);
+        applied.assert_refused("that another tool has written");
         assert_eq!(mirrored(), theirs);
     }
 }

@@ -10,7 +10,7 @@ use engine_model::state::backend_location::BackendLocation;
 use engine_transaction::estate::{Estate, Owner};
 use project_settings::paths::normalize;
 use project_settings::workspace::WorkspaceName;
-use project_settings::{BackendStoreTable, Project, StoreTable, unnamed_estate};
+use project_settings::{ArtifactsTable, BackendStoreTable, Project, StoreTable, unnamed_estate};
 use records::{Opening, StoreError};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -28,6 +28,8 @@ pub struct Location {
     stands_for: Option<BackendLocation>,
     /// The owner of records that are created here.
     owner: Owner,
+    /// The KMS key of the state or records that these replace.
+    state_key: Option<String>,
 }
 
 #[derive(Clone)]
@@ -47,7 +49,7 @@ enum Store {
 
 impl Location {
     fn new(store: Store, name: EstateName) -> Location {
-        Location { store, name, stands_for: None, owner: Owner::default() }
+        Location { store, name, stands_for: None, owner: Owner::default(), state_key: None }
     }
 
     /// An estate in a project's store, whose paths are relative to `root`. `default` is the
@@ -100,7 +102,7 @@ impl Location {
             url: objects.url(workspace.as_str()) + NEXT_TO_STATE,
             table: table.clone(),
         };
-        Ok(Some(Location::new(store, unnamed_estate()?)))
+        Ok(Some(Location::new(store, unnamed_estate()?).inheriting(backend.kms_key())))
     }
 
     /// Binds the location to a backend: records of another backend are refused, and new records
@@ -108,6 +110,19 @@ impl Location {
     #[must_use]
     pub fn standing_for(self, backend: BackendLocation) -> Location {
         Location { stands_for: Some(backend), ..self }
+    }
+
+    /// Offers a KMS key to the records, unless they were offered one already.
+    #[must_use]
+    pub fn inheriting(self, key: Option<String>) -> Location {
+        Location { state_key: self.state_key.or(key), ..self }
+    }
+
+    /// Whether records or artifacts are in a bucket that the project names.
+    pub fn is_in_project_bucket(&self) -> bool {
+        let Store::Project { project, .. } = &self.store else { return false };
+        matches!(project.store, StoreTable::S3(_))
+            || matches!(project.artifacts, Some(ArtifactsTable::S3(_)))
     }
 
     pub(super) fn owned_by(self, owner: Owner) -> Location {
@@ -206,10 +221,14 @@ impl Resolver {
                 Stores::next_to_state(&bucket, workspace.as_str(), table)
             }
         };
-        let Stores { records, artifacts, journals, contract, object_writer } = match stores {
-            Err(StoresError::Store(StoreError::RootMissing { .. })) => return Ok(None),
-            stores => stores?,
-        };
+        let Stores { records, artifacts, journals, contract, object_writer, state_key } =
+            match stores {
+                Err(StoresError::Store(StoreError::RootMissing { .. })) => return Ok(None),
+                stores => stores?,
+            };
+        if let Some(key) = &location.state_key {
+            state_key.get_or_init(|| key.clone());
+        }
         let records = match &self.wrapper {
             Some(wrap) => wrap(records),
             None => records,

@@ -111,6 +111,7 @@ impl RootModule {
         let project = self.project.clone();
         let root = self.root.clone();
         let location = Location::in_project(project, root, self.default_store(), self.name()?);
+        let location = location.inheriting(self.backend.kms_key());
         Ok(location.standing_for(self.backend.location()).owned_by(self.owner()?))
     }
 

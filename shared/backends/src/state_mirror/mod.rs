@@ -13,15 +13,16 @@ use crate::terraform::{BackendError, Held, read_object};
 use crate::{RunError, StoreEnvironment};
 use async_trait::async_trait;
 use bytes::Bytes;
-use engine_transaction::estate::{Estate, EstateHeader, KnownState};
+use engine_transaction::estate::{Estate, EstateError, EstateHeader, KnownState};
 use project_settings::MirrorObjectTable;
 use records::StoreError;
 use records::s3::{S3Connection, S3Settings, WriteOptions};
 use retries::Retries;
+use views::product::TERRAFORM_VERSION;
 
 /// The maximum number of writes while other runs keep changing the estate. After that, updating the
 /// mirror is left to those runs.
-const ROUNDS: u32 = 16;
+pub(crate) const ROUNDS: u32 = 16;
 
 /// The mirror could not be brought up to date.
 #[derive(Debug, thiserror::Error)]
@@ -35,11 +36,6 @@ pub enum MirrorError {
         /// A description of the existing content.
         what: String,
     },
-    /// Other runs changed the estate or the mirror during every attempt.
-    #[error(
-        "other runs kept changing the estate or {place}; the last of them will update the mirror"
-    )]
-    Contended { place: String },
     /// The mirror cannot be read or written.
     #[error("{place} cannot be {verb}: {problem}")]
     Unreachable {
@@ -54,9 +50,15 @@ pub enum MirrorError {
     /// The lock or digest of Terraform's backend cannot be written.
     #[error(transparent)]
     Backend(#[from] BackendError),
-    /// The records cannot be read.
+    /// The records cannot be read, or they lack changes that Terraform has made.
     #[error(transparent)]
     Records(#[from] RunError),
+}
+
+impl From<EstateError> for MirrorError {
+    fn from(error: EstateError) -> MirrorError {
+        MirrorError::Records(error.into())
+    }
 }
 
 /// The storage that holds a mirror.
@@ -86,16 +88,12 @@ pub trait MirrorPlace: Send + Sync {
 ///
 /// # Errors
 /// If the mirror's location holds any other state, or the mirror cannot be written.
-pub async fn keep(
-    estate: &Estate,
-    place: &dyn MirrorPlace,
-    terraform_version: &str,
-) -> Result<(), MirrorError> {
+pub(crate) async fn keep(estate: &Estate, place: &dyn MirrorPlace) -> Result<(), MirrorError> {
     for _ in 0..ROUNDS {
         // Read the mirror before the header, so that the header has the fingerprint of any mirror
         // that another run has written.
         let held = place.read().await?;
-        let Some(header) = estate.read_header().await.map_err(RunError::from)? else {
+        let Some(header) = estate.read_header().await? else {
             return Ok(());
         };
         let present = held.as_ref().map(|held| &held.content).filter(|content| !content.is_empty());
@@ -110,29 +108,33 @@ pub async fn keep(
         {
             return Ok(());
         }
-        let mut content = state_as_file(estate, terraform_version).await?;
+        let mut content = state_as_file(estate, TERRAFORM_VERSION).await?;
         if let Some((pointer, version)) = pointer.zip(parse::<StateVersion>(&content)) {
             let pointer = Pointer { mirrored: true, ..pointer };
             let serial = version.serial.saturating_sub(lag);
             content = pointer.insert(&content, &version.lineage, serial).unwrap_or(content);
         }
-        // Record the old and new fingerprints first, so that either file is recognized if the write
-        // fails or the process dies.
-        let fingerprints: Vec<String> = present
-            .into_iter()
-            .map(|file| &file[..])
-            .chain([&content[..]])
-            .filter_map(fingerprint)
-            .collect();
-        estate
-            .note_states(header, KnownState::Mirrored, &fingerprints)
-            .await
-            .map_err(RunError::from)?;
-        place.write(content.into(), held).await?;
+        write(estate, header, place, content, held).await?;
         // Read again: another run may have changed the estate, or written an older state,
         // meanwhile.
     }
-    Err(MirrorError::Contended { place: place.name() })
+    tracing::info!("other runs keep changing the estate, so the last of them updates the mirror");
+    Ok(())
+}
+
+/// Replaces `held`, unless it has changed. Records both fingerprints first, so that either file is
+/// recognized if the write fails or the process dies.
+pub(crate) async fn write(
+    estate: &Estate,
+    header: EstateHeader,
+    place: &dyn MirrorPlace,
+    content: Vec<u8>,
+    held: Option<Held>,
+) -> Result<bool, MirrorError> {
+    let files = held.iter().map(|held| &held.content[..]).chain([&content[..]]);
+    let fingerprints: Vec<String> = files.filter_map(fingerprint).collect();
+    estate.note_states(header, KnownState::Mirrored, &fingerprints).await?;
+    place.write(content.into(), held).await
 }
 
 /// The serial of a mirror that may be overwritten.
@@ -201,10 +203,6 @@ impl MirrorObject {
     pub(crate) fn with_write_options(self, write_options: WriteOptions) -> MirrorObject {
         MirrorObject { write_options, ..self }
     }
-
-    fn unreachable(&self, verb: &'static str, failure: &SdkFailure) -> MirrorError {
-        MirrorError::Unreachable { place: self.name(), verb, problem: failure.to_string() }
-    }
 }
 
 #[async_trait]
@@ -215,7 +213,10 @@ impl MirrorPlace for MirrorObject {
 
     async fn read(&self) -> Result<Option<Held>, MirrorError> {
         let read = read_object(&self.connection, &self.bucket, &self.key, self.owner.clone());
-        read.await.map_err(|failure| self.unreachable("read", &failure))
+        read.await.map_err(|failure| {
+            let problem = format!("s3:GetObject failed: {failure}");
+            MirrorError::Unreachable { place: self.name(), verb: "read", problem }
+        })
     }
 
     async fn write(&self, content: Bytes, over: Option<Held>) -> Result<bool, MirrorError> {
@@ -233,7 +234,10 @@ impl MirrorPlace for MirrorObject {
         match written.await {
             Ok(()) => Ok(true),
             Err(SdkFailure { status: Some(409 | 412), .. }) => Ok(false),
-            Err(failure) => Err(self.unreachable("written", &failure)),
+            Err(failure) => {
+                let problem = format!("s3:PutObject failed: {failure}");
+                Err(MirrorError::Unreachable { place: self.name(), verb: "written", problem })
+            }
         }
     }
 }

@@ -6,7 +6,7 @@ use crate::state_comparison::compare;
 use engine_transaction::estate::{Estate, KnownState};
 
 /// Recognizes a mirror from a release that did not record mirrors' fingerprints, by comparing it
-/// with the records. Call it before the records change: afterwards [`keep`](super::keep) could not
+/// with the records. Call it before the records change: afterwards an update could not
 /// distinguish such a mirror from a state that Terraform has written.
 ///
 /// # Errors

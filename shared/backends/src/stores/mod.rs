@@ -1,7 +1,7 @@
 //! Opens the stores that `plumb.toml` configures.
 
+mod bucket_writes;
 mod eks;
-mod like_state;
 mod whole_store;
 
 pub use crate::directories::estates_in;
@@ -9,10 +9,10 @@ pub(crate) use whole_store::{WholeStore, name_of_folder};
 
 use crate::StoreEnvironment;
 use crate::terraform::{NEXT_TO_STATE, S3Backend};
+use bucket_writes::{BucketWrites, RecordsWriter, TaggedContract, WriteSettings};
 use engine_model::record_format::key::{EstateKeys, EstateName};
-use engine_transaction::estate::Journals;
+use engine_transaction::estate::{Journals, ObjectWriter};
 use futures::future::BoxFuture;
-use like_state::{LikeState, LikeStateContract};
 use project_settings::{
     ArtifactsTable, BackendStoreTable, DirectoryTable, KubernetesTable, Project, S3Table,
     StoreTable, unnamed_estate,
@@ -26,9 +26,9 @@ use records::kubernetes::{
 };
 use records::s3::contract::{BucketContract, Prefixes};
 use records::s3::{ObjectKind, S3Artifacts, S3Connection, S3Settings, S3Store, WriteOptions};
-use records::{ArtifactStore, Encryption, Key, ObjectWriter, Opening, RecordStore, StoreError};
+use records::{ArtifactStore, Encryption, Key, Opening, RecordStore, StoreError};
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 /// The timeout for the cloud API of a managed cluster. It is short because the API is queried
@@ -52,6 +52,8 @@ pub struct Stores {
     pub contract: Option<ContractTerms>,
     /// Set if the records are in a bucket.
     pub object_writer: Option<Arc<dyn ObjectWriter>>,
+    /// The KMS key of Terraform's state, for the buckets to inherit.
+    pub state_key: Arc<OnceLock<String>>,
 }
 
 /// A store's contract, and the requirements in it that the user has waived.
@@ -127,24 +129,29 @@ impl Stores {
             location: records.location(),
             problem: error.to_string(),
         })?;
-        let options = Arc::new(LikeState::new(
-            backend.write_options().clone(),
-            S3Store::new(records.clone())?,
-            EstateKeys::new("", &estate)?.estate()?,
-            table.encrypt_like_state,
-        ));
+        let settings = WriteSettings::Backend {
+            options: backend.write_options().clone(),
+            like_state: table.encrypt_like_state,
+        };
+        let header_key = EstateKeys::new("", &estate)?.estate()?;
+        let state_key = Arc::<OnceLock<String>>::default();
+        let writes =
+            BucketWrites::new(settings, records.clone(), Some(header_key), state_key.clone());
         // Each state and workspace has prefixes of its own, so lifecycle rules select by tag.
-        let records = records.with_write_options(options.clone()).tagging_as(ObjectKind::Record);
+        let records = records.with_write_options(writes.clone()).tagging_as(ObjectKind::Record);
         let artifacts =
-            artifacts.with_write_options(options.clone()).tagging_as(ObjectKind::Artifact);
+            artifacts.with_write_options(writes.clone()).tagging_as(ObjectKind::Artifact);
         let prefixes = Prefixes::new([&records.settings().prefix], [&artifacts.settings().prefix])
             .in_family(format!("*{NEXT_TO_STATE}/{RECORDS}/"));
-        let contract =
-            LikeStateContract { bucket: BucketContract::new(records.clone(), prefixes), options };
+        let contract = TaggedContract {
+            bucket: BucketContract::new(records.clone(), prefixes),
+            writes: writes.clone(),
+        };
         let waivers = Waivers::parse(&table.allow_insecure, &contract.settings())?;
         let records = Arc::new(S3Store::new(records)?);
         Ok(Stores {
-            object_writer: Some(records.clone()),
+            object_writer: Some(Arc::new(RecordsWriter { records: records.clone(), writes })),
+            state_key,
             records,
             artifacts: Arc::new(S3Artifacts::new(artifacts)?),
             journals: Journals::Records,
@@ -173,12 +180,24 @@ impl Stores {
             let mut contracts = Vec::<Arc<dyn StoreContract>>::new();
             let mut waived = Vec::new();
             let mut object_writer: Option<Arc<dyn ObjectWriter>> = None;
+            let state_key = Arc::<OnceLock<String>>::default();
+            let mut writes_of_records = None;
             let records: Arc<dyn RecordStore> = match &project.store {
                 StoreTable::Dir(table) => {
                     environment.directories().records(directory(table), opening).await?
                 }
                 StoreTable::S3(table) => {
                     let connection = connect(table, RECORDS, environment).await?;
+                    let header_key = Some(EstateKeys::new("", estate)?.estate()?);
+                    let settings = WriteSettings::from_table(table);
+                    let writes = BucketWrites::new(
+                        settings,
+                        connection.clone(),
+                        header_key,
+                        state_key.clone(),
+                    );
+                    let connection = connection.with_write_options(writes.clone());
+                    writes_of_records = Some(writes.clone());
                     waived.extend(&table.allow_insecure);
                     let artifacts = match &project.artifacts {
                         None => vec![prefix_of(table, ARTIFACTS)],
@@ -187,7 +206,8 @@ impl Stores {
                     let prefixes = Prefixes::new([prefix_of(table, RECORDS)], artifacts);
                     contracts.push(Arc::new(BucketContract::new(connection.clone(), prefixes)));
                     let store = Arc::new(S3Store::new(connection)?);
-                    object_writer = Some(store.clone());
+                    object_writer =
+                        Some(Arc::new(RecordsWriter { records: store.clone(), writes }));
                     store
                 }
                 StoreTable::Kubernetes(table) => {
@@ -210,6 +230,14 @@ impl Stores {
                 }
                 (Some(ArtifactsTable::S3(table)), _) | (None, StoreTable::S3(table)) => {
                     let connection = connect(table, ARTIFACTS, environment).await?;
+                    let writes = match writes_of_records {
+                        Some(writes) if project.artifacts.is_none() => writes,
+                        _ => {
+                            let settings = WriteSettings::from_table(table);
+                            BucketWrites::new(settings, connection.clone(), None, state_key.clone())
+                        }
+                    };
+                    let connection = connection.with_write_options(writes);
                     if project.artifacts.is_some() {
                         waived.extend(&table.allow_insecure);
                         let prefixes =
@@ -232,7 +260,7 @@ impl Stores {
                 StoreTable::Kubernetes(_) => Journals::Artifacts,
                 StoreTable::Dir(_) | StoreTable::S3(_) => Journals::Records,
             };
-            Ok(Stores { records, artifacts, journals, contract, object_writer })
+            Ok(Stores { records, artifacts, journals, contract, object_writer, state_key })
         })
     }
 }
@@ -268,7 +296,7 @@ pub async fn connect(
 fn write_options(table: &S3Table) -> WriteOptions {
     let encryption = match &table.kms_key_id {
         Some(key) => Encryption::Kms(key.clone()),
-        None if table.encrypt => Encryption::S3Managed,
+        None if table.encrypt == Some(true) => Encryption::S3Managed,
         None => Encryption::BucketDefault,
     };
     WriteOptions { encryption, acl: table.acl.clone() }

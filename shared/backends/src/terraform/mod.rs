@@ -26,8 +26,8 @@ pub use estate_settings::{estate_backend, read_backend_file};
 pub(crate) use s3::read_object;
 pub use s3::{S3Backend, S3State, StateObjects};
 pub use settings::BackendSettings;
-pub(crate) use state::retry_while_locked;
 pub use state::{Held, LockHolder, StateBackend};
+pub(crate) use state::{SHORT_LOCK_WAIT, retry_while_locked};
 
 use crate::StoreEnvironment;
 use backend::Backend;
@@ -272,6 +272,19 @@ impl BackendReader {
             Some(backend) => backend.workspaces(self, settings).await,
             None => Ok(BTreeSet::new()),
         }
+    }
+
+    /// Checks that a workspace's state in an `s3` backend may be written, without changing it.
+    ///
+    /// # Errors
+    /// If it may not.
+    pub async fn check_s3_write(
+        &self,
+        settings: &BackendSettings,
+        workspace: &str,
+        holder: LockHolder,
+    ) -> Result<(), BackendError> {
+        self.open_s3(settings, workspace, holder).await?.check_write().await
     }
 
     /// Opens a workspace's state for writing. Takes no lock.

@@ -197,6 +197,39 @@ impl BackendSettings {
         self.string("dynamodb_table").is_some() || self.switch("use_lockfile").unwrap_or(true)
     }
 
+    /// What an identity needs to lock and write the state, as the object of a sentence.
+    pub fn write_permissions(&self) -> String {
+        let permissions = match self.kind.as_str() {
+            "s3" => return self.s3_write_permissions(),
+            "gcs" => {
+                "storage.objects.get, storage.objects.create and storage.objects.delete on the state and its lock"
+            }
+            "azurerm" => "the role Storage Blob Data Contributor on the container",
+            "cloud" | "remote" => {
+                "permission to lock the workspace and to write its state versions"
+            }
+            "kubernetes" => "get, create and update on the state's Secret and Lease",
+            _ => "permission to lock and write the state",
+        };
+        permissions.to_owned()
+    }
+
+    fn s3_write_permissions(&self) -> String {
+        let mut permissions = vec!["s3:GetObject and s3:PutObject on the state"];
+        if self.switch("use_lockfile").unwrap_or(true) {
+            permissions.push("those and s3:DeleteObject on its .tflock object");
+        }
+        if self.string("dynamodb_table").is_some() {
+            permissions.push(
+                "dynamodb:GetItem, dynamodb:PutItem and dynamodb:DeleteItem on the lock table",
+            );
+        }
+        if self.string("kms_key_id").is_some() {
+            permissions.push("kms:Decrypt and kms:GenerateDataKey on its key");
+        }
+        permissions.join(", and ")
+    }
+
     pub(super) fn wrong(&self, name: &str, problem: &'static str) -> BackendError {
         BackendError::Setting { backend: self.kind.clone(), name: name.to_owned(), problem }
     }

@@ -12,6 +12,8 @@ use views::product::TERRAFORM_VERSION;
 
 const LOCK_RETRIES: u32 = 8;
 const RETRY_AFTER: Duration = Duration::from_millis(250);
+/// How long [`retry_while_locked`] waits.
+pub(crate) const SHORT_LOCK_WAIT: Duration = RETRY_AFTER.saturating_mul(LOCK_RETRIES);
 
 /// The current content of a mirror or a backend's state.
 pub struct Held {

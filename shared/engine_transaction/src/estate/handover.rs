@@ -6,7 +6,9 @@ use bytes::Bytes;
 use engine_model::checks::CheckedName;
 use engine_model::environment::identifiers::hexadecimal;
 use engine_model::record_format::body::Seal;
-use engine_model::record_format::body::fields::{HANDOVER, POINTER_WRITTEN, TERRAFORM_VERSION};
+use engine_model::record_format::body::fields::{
+    HANDOVER, MIRRORS_STATE, POINTER_WRITTEN, TERRAFORM_VERSION,
+};
 use engine_model::state::State;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use records::{Key, PutMode};
@@ -24,6 +26,16 @@ impl EstateHeader {
     /// Whether a pointer to these records is known to have reached Terraform's state.
     pub fn has_written_pointer(&self) -> bool {
         POINTER_WRITTEN.read(&self.unknown).unwrap_or(false)
+    }
+
+    /// Whether Terraform's state is the estate's mirror if no setting names one.
+    pub fn mirrors_state(&self) -> bool {
+        MIRRORS_STATE.read(&self.unknown) == Some(true)
+    }
+
+    /// Whether [`EstateHeader::mirrors_state`] was ever decided.
+    pub fn has_chosen_mirror(&self) -> bool {
+        MIRRORS_STATE.read(&self.unknown).is_some()
     }
 
     /// Removes the check results that would make the migrated state's Terraform version refuse the
@@ -84,6 +96,15 @@ impl Estate {
             POINTER_WRITTEN.write(&mut header.unknown, Some(&true));
         };
         self.change_header(Some(header), confirm).await.map(drop)
+    }
+
+    /// Records whether Terraform's state is the estate's mirror.
+    pub async fn choose_mirror(&self, mirrors_state: bool) -> Result<(), EstateError> {
+        let Some(header) = self.read_header().await? else { return Ok(()) };
+        let choose = |header: &mut EstateHeader| {
+            MIRRORS_STATE.write(&mut header.unknown, Some(&mirrors_state));
+        };
+        self.change_header(Some(header), choose).await.map(drop)
     }
 
     /// Stores a Terraform state among the artifacts before it is overwritten. Returns its key, or

@@ -1,11 +1,11 @@
-use super::{Estate, EstateError, Swapped, swap};
+use super::{Estate, EstateError, StoredWrites, Swapped, swap};
 use bytes::Bytes;
 use engine_model::durations::RecordedDurations;
 use engine_model::environment::identifiers::{PlanId, WriteId, hexadecimal};
 use engine_model::plan::dependents::SelfReferringModules;
 use engine_model::record_format::body::fields::{
-    APPLIED_COMMITS, AppliedCommits, DURATIONS, ENCRYPTIONS, OUTPUT_DEFINITIONS,
-    RecordedDefinition, UNTAGGED_WRITES, WRITES_LIKE_STATE,
+    APPLIED_COMMITS, AppliedCommits, DEFAULT_KEY, DURATIONS, ENCRYPTIONS, OUTPUT_DEFINITIONS,
+    RECORDS_KEY, RecordedDefinition, UNTAGGED_WRITES, WRITES_LIKE_STATE,
 };
 use engine_model::record_format::body::{EstateBody, FORMAT, Seal, UnknownFields, decode, encode};
 use engine_model::state::Lineage;
@@ -112,12 +112,14 @@ impl EstateHeader {
         let mut header = EstateHeader { version: present.version.clone(), ..self.clone() };
         WRITES_LIKE_STATE.copy(&present.unknown, &mut header.unknown);
         ENCRYPTIONS.copy(&present.unknown, &mut header.unknown);
+        RECORDS_KEY.copy(&present.unknown, &mut header.unknown);
+        DEFAULT_KEY.copy(&present.unknown, &mut header.unknown);
         UNTAGGED_WRITES.copy(&present.unknown, &mut header.unknown);
         header
     }
 
     /// Each encryption that a record may have, if the store is a bucket.
-    pub fn encryptions(&self) -> BTreeSet<Encryption> {
+    pub(super) fn encryptions(&self) -> BTreeSet<Encryption> {
         ENCRYPTIONS.read(&self.unknown).unwrap_or_else(|| [Encryption::BucketDefault].into())
     }
 
@@ -170,13 +172,21 @@ impl Estate {
     pub(crate) async fn read_header_of_sealed(&self) -> Result<Option<EstateHeader>, EstateError> {
         let key = self.keys.estate()?;
         match self.store.get(&key).await? {
-            None => Ok(None),
+            None => {
+                if let Some(writer) = &self.object_writer {
+                    writer.note_stored(StoredWrites::NEW);
+                }
+                Ok(None)
+            }
             Some(record) => self.header_in(&key, record).map(Some),
         }
     }
 
     fn header_in(&self, key: &Key, record: Record) -> Result<EstateHeader, EstateError> {
         let body = decode::<EstateBody>(key, &record.body)?;
+        if let Some(writer) = &self.object_writer {
+            writer.note_stored(StoredWrites::from_fields(&body.unknown));
+        }
         // Records that have moved stand for no state here, and their seal says what to do.
         let has_moved = matches!(body.sealed, Some(Seal::MovedTo(_)));
         match (&self.backend, &body.backend) {
@@ -288,15 +298,7 @@ impl Estate {
         &self,
         header: &mut EstateHeader,
     ) -> Result<Bytes, EstateError> {
-        if let Some(writer) = &self.object_writer {
-            let mut encryptions =
-                if header.version.is_absent() { BTreeSet::new() } else { header.encryptions() };
-            encryptions.insert(writer.encryption().await?);
-            header.set_encryptions(&encryptions);
-            if writer.has_omitted_tags() {
-                UNTAGGED_WRITES.write(&mut header.unknown, Some(&true));
-            }
-        }
+        self.record_writes(header).await?;
         Ok(encode(&self.keys.estate()?, &header.to_body(WriteId::new(&*self.random)))?)
     }
 

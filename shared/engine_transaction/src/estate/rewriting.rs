@@ -5,7 +5,8 @@
 //! another's write to a record that it has claimed, so only records that were read while no
 //! transaction was under way are rewritten.
 
-use super::{Estate, EstateError, EstateHeader, Swapped, swap};
+use super::{Estate, EstateError, EstateHeader, ObjectWriter, StoredWrites, Swapped, swap};
+use engine_model::record_format::body::fields::{DEFAULT_KEY, RECORDS_KEY, UNTAGGED_WRITES};
 use engine_model::record_format::body::{Phase, TransactionBody, decode};
 use futures::future::try_join_all;
 use records::{Encryption, Key, Record};
@@ -24,7 +25,24 @@ pub enum Rewritten {
 }
 
 impl Estate {
-    /// The encryptions that records may have, other than the one that the store requests now.
+    /// The KMS key of the records, even if they are sealed.
+    ///
+    /// # Errors
+    /// If the header cannot be read.
+    pub async fn kms_key(&self) -> Result<Option<String>, EstateError> {
+        let Some(writer) = &self.object_writer else { return Ok(None) };
+        let Some(header) = self.read_header_of_sealed().await? else { return Ok(None) };
+        match StoredWrites::from_fields(&header.unknown).key.id() {
+            Some(key) => Ok(Some(key.to_owned())),
+            None if header.encryptions().contains(&Encryption::BucketDefault) => {
+                Ok(default_key(&**writer).await)
+            }
+            None => Ok(None),
+        }
+    }
+
+    /// The encryptions that records are known to have had, other than the one that they would get
+    /// now.
     ///
     /// # Errors
     /// If the store has to be read, and that fails.
@@ -34,8 +52,48 @@ impl Estate {
     ) -> Result<BTreeSet<Encryption>, EstateError> {
         let Some(writer) = &self.object_writer else { return Ok(BTreeSet::new()) };
         let mut encryptions = header.encryptions();
-        encryptions.remove(&writer.encryption().await?);
+        let had_default = encryptions.contains(&Encryption::BucketDefault);
+        encryptions.remove(&writer.encryption().await?.encryption);
+        if had_default
+            && let Some(former) = DEFAULT_KEY.read(&header.unknown).map(Encryption::Kms)
+            && writer.default_encryption().await.is_some_and(|present| present != former)
+        {
+            encryptions.insert(former);
+        }
         Ok(encryptions)
+    }
+
+    /// Whether some record may lack the present encryption. Unlike [`Estate::former_encryptions`],
+    /// it also notices a bucket's first default key, which takes a request outside an apply.
+    ///
+    /// # Errors
+    /// If the store has to be read, and that fails.
+    pub async fn needs_rewrite(&self, header: &EstateHeader) -> Result<bool, EstateError> {
+        let Some(writer) = &self.object_writer else { return Ok(false) };
+        if !self.former_encryptions(header).await?.is_empty() {
+            return Ok(true);
+        }
+        Ok(header.encryptions().contains(&Encryption::BucketDefault)
+            && DEFAULT_KEY.read(&header.unknown).is_none()
+            && default_key(&**writer).await.is_some())
+    }
+
+    /// Records in a header how this process writes objects.
+    pub(super) async fn record_writes(&self, header: &mut EstateHeader) -> Result<(), EstateError> {
+        let Some(writer) = &self.object_writer else { return Ok(()) };
+        let chosen = writer.encryption().await?;
+        if header.version.is_absent() {
+            record_as_uniform(&**writer, header, &chosen.encryption).await;
+        }
+        let mut encryptions = header.encryptions();
+        encryptions.insert(chosen.encryption);
+        header.set_encryptions(&encryptions);
+        let has_key = encryptions.iter().any(|encryption| matches!(encryption, Encryption::Kms(_)));
+        RECORDS_KEY.write(&mut header.unknown, has_key.then_some(&chosen.key));
+        if writer.has_omitted_tags() {
+            UNTAGGED_WRITES.write(&mut header.unknown, Some(&true));
+        }
+        Ok(())
     }
 
     /// Whether this process has written an object without the tag that lifecycle rules select.
@@ -74,7 +132,7 @@ impl Estate {
         self.delete_snapshot().await?;
         self.write_snapshots(header.newest_history_entry()).await;
 
-        header.set_encryptions(&[writer.encryption().await?].into());
+        record_as_uniform(&**writer, &mut header, &writer.encryption().await?.encryption).await;
         let body = self.encode_header(&mut header).await?;
         Ok(match swap(&*self.store, &header_key, body, &header.version).await? {
             Swapped::Written(_) => Rewritten::All,
@@ -91,5 +149,24 @@ impl Estate {
             matches!(body.phase, Phase::Claiming | Phase::Executing)
                 && body.lease_until >= self.now()
         })
+    }
+}
+
+/// Records that every record has this encryption.
+async fn record_as_uniform(
+    writer: &dyn ObjectWriter,
+    header: &mut EstateHeader,
+    encryption: &Encryption,
+) {
+    header.set_encryptions(&[encryption.clone()].into());
+    let is_default = *encryption == Encryption::BucketDefault;
+    let key = if is_default { default_key(writer).await } else { None };
+    DEFAULT_KEY.write(&mut header.unknown, key.as_ref());
+}
+
+async fn default_key(writer: &dyn ObjectWriter) -> Option<String> {
+    match writer.default_encryption().await? {
+        Encryption::Kms(key) => Some(key),
+        Encryption::BucketDefault | Encryption::S3Managed => None,
     }
 }

@@ -8,9 +8,12 @@ use aws_config::SdkConfig;
 use aws_config::retry::RetryConfig;
 use aws_config::timeout::TimeoutConfig;
 use aws_sdk_s3::config::{Builder, Region, RequestChecksumCalculation, ResponseChecksumValidation};
+use aws_sdk_s3::types::ServerSideEncryptionByDefault;
 use aws_types::service_config::ServiceConfigKey;
 use tokio::sync::OnceCell;
 
+use super::answer::Failure;
+use super::default_key::{DefaultKey, read_setting};
 use super::object_kind::ObjectKind;
 use super::pacing::Pace;
 use super::region::no_region;
@@ -42,6 +45,7 @@ struct Inner {
     sts: aws_sdk_sts::Client,
     owner_passed: AtomicBool,
     refuses_tags: AtomicBool,
+    default_key: OnceCell<DefaultKey>,
     clock: ServerClock,
 }
 
@@ -144,6 +148,7 @@ impl S3Connection {
             sts: aws_sdk_sts::Client::from_conf(sts.build()),
             owner_passed: AtomicBool::new(false),
             refuses_tags: AtomicBool::new(false),
+            default_key: OnceCell::new(),
             clock,
         };
         Ok(Self {
@@ -193,7 +198,8 @@ impl S3Connection {
     }
 
     /// Whether a write has succeeded only without its tag.
-    pub(super) fn refuses_tags(&self) -> bool {
+    #[must_use]
+    pub fn refuses_tags(&self) -> bool {
         self.inner.refuses_tags.load(Ordering::Relaxed)
     }
 
@@ -226,6 +232,33 @@ impl S3Connection {
     /// Whether there is a KMS in which the server's keys can be looked up.
     pub(super) fn has_kms(&self) -> bool {
         self.inner.has_kms
+    }
+
+    /// The bucket's default key. It is read once, unless the check of the contract has done that.
+    pub async fn default_key(&self) -> DefaultKey {
+        let read = || async {
+            match read_setting(self.s3(), &self.settings).await {
+                Ok(setting) => DefaultKey::from_setting(setting.as_ref()),
+                Err(failure) => {
+                    let bucket = self.bucket();
+                    tracing::info!(bucket, status = failure.status, "cannot read the default key");
+                    DefaultKey::Unknown
+                }
+            }
+        };
+        self.inner.default_key.get_or_init(read).await.clone()
+    }
+
+    /// Reads the bucket's default encryption for the check of its contract.
+    pub(super) async fn default_encryption(
+        &self,
+    ) -> Result<Option<ServerSideEncryptionByDefault>, Failure> {
+        let setting = read_setting(self.s3(), &self.settings).await?;
+        self.inner
+            .default_key
+            .get_or_init(|| async { DefaultKey::from_setting(setting.as_ref()) })
+            .await;
+        Ok(setting)
     }
 
     pub(super) fn probe_passed(&self) -> &OnceCell<()> {

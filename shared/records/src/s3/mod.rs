@@ -7,7 +7,7 @@
 //! | `records`, `artifacts` | the stores |
 //! | `settling` | conditional writes whose response may be lost |
 //! | `objects`, `listing` | individual requests, and the pages of listings |
-//! | `write_options`, `object_kind` | the encryption, ACL and tag of a write |
+//! | `write_options`, `default_key`, `object_kind` | the encryption, ACL and tag of a write |
 //! | `pacing` | the concurrency limit and the retry schedule |
 //! | `probing` | tests whether an S3-compatible server enforces conditions |
 //! | `answer`, `failure` | classify failed requests and name their causes |
@@ -21,6 +21,7 @@ mod artifacts;
 mod commands;
 mod connection;
 pub mod contract;
+mod default_key;
 mod denial;
 mod denied_remedy;
 mod failure;
@@ -44,6 +45,7 @@ mod write_options;
 pub use artifacts::S3Artifacts;
 pub use commands::Commands;
 pub use connection::S3Connection;
+pub use default_key::DefaultKey;
 pub use object_kind::ObjectKind;
 pub use records::S3Store;
 pub use settings::{S3Settings, S3Timeouts};

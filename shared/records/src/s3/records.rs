@@ -9,9 +9,7 @@ use tokio::task::JoinSet;
 use super::connection::S3Connection;
 use super::objects::{Condition, Object, Objects};
 use super::{probing, refused_write, settling};
-use crate::{
-    BulkRead, Encryption, Entry, Key, ObjectWriter, Record, RecordStore, StoreError, Version,
-};
+use crate::{BulkRead, Entry, Key, Record, RecordStore, StoreError, Version};
 
 /// S3's size limit for a single PUT.
 const MAX_BODY_SIZE: u64 = 5 * 1024 * 1024 * 1024;
@@ -162,17 +160,14 @@ impl RecordStore for S3Store {
     }
 }
 
-#[async_trait]
-impl ObjectWriter for S3Store {
-    async fn encryption(&self) -> Result<Encryption, StoreError> {
-        Ok(self.connection().write_options().options().await?.encryption)
-    }
-
-    fn has_omitted_tags(&self) -> bool {
-        self.connection().refuses_tags()
-    }
-
-    async fn rewrite(&self, key: &Key, record: &Record) -> Result<(), StoreError> {
+impl S3Store {
+    /// Writes a record again with the same body and the present options, unless it has changed
+    /// since it was read. Its version may change.
+    ///
+    /// # Errors
+    ///
+    /// If the record may still be the object that was read.
+    pub async fn rewrite(&self, key: &Key, record: &Record) -> Result<(), StoreError> {
         match settling::put_again(&self.objects, key, &record.body, &record.version).await {
             Ok(()) => Ok(()),
             Err(error) => Err(refused_write::explain(self.connection(), key, error).await),

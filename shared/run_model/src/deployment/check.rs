@@ -111,7 +111,7 @@ impl Deployment {
             estate.workspace_name().map_err(|error| wrong(error.to_string()))?;
             estate.check_inputs().map_err(wrong)?;
             apply_commands::check(self, &estate_name, estate)?;
-            if estate.mirror.as_ref().is_some_and(|mirror| mirror.path.is_some()) {
+            if matches!(estate.mirror, Some(project_settings::MirrorTable::File(_))) {
                 return Err(wrong(
                     "a deployment cannot mirror state to a local file; use mirror = { s3 = { \
                      bucket, key } } or mirror = \"backend\""

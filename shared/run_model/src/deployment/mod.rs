@@ -202,8 +202,9 @@ pub struct DeployedEstate {
     pub readers: Vec<String>,
     /// The credentials with which `fetch` downloads modules.
     pub modules: ModulesTable,
-    /// Where to keep a [state mirror](docs/reference/settings.md#state-mirror). A commit cannot set
-    /// this, because the mirror holds every secret in the records.
+    /// Where to keep a [state mirror](docs/reference/settings.md#state-mirror). By default, it is
+    /// the state that was migrated. A commit can only turn that off, because a mirror holds every
+    /// secret in the records.
     pub mirror: Option<MirrorTable>,
     /// When to [check it for drift](docs/guides/drift.md#schedule-checks), instead of with
     /// the stack's scan: `rate(…)` or `cron(…)`.

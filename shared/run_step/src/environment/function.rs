@@ -247,7 +247,12 @@ impl FunctionEnvironment {
             return Ok(local.project.clone());
         }
         let variables = self.variables.iter().map(|(name, value)| (&**name, &**value));
-        Project::parse("", variables, None).map_err(FunctionEnvironmentError::Environment)
+        let mut project =
+            Project::parse("", variables, None).map_err(FunctionEnvironmentError::Environment)?;
+        if let StoreTable::S3(bucket) = &mut project.store {
+            bucket.has_fixed_key = true;
+        }
+        Ok(project)
     }
 
     pub(super) fn deployment_stores<'a>(&'a self, project: &'a Project) -> DeploymentStores<'a> {

@@ -3,8 +3,9 @@
 
 use crate::checkout::Checkout;
 use crate::operation_context::context_for;
+use crate::planned_commands;
+use crate::state_mirror::RunMirror;
 use crate::state_source::DeployedState;
-use crate::{planned_commands, state_mirror};
 use backends::RunError;
 use backends::signing::plan_key::PlanKey;
 use backends::terraform::BackendSettings;
@@ -16,7 +17,6 @@ use engine_model::source::Source;
 use engine_model::verdict::Verdict;
 use engine_transaction::transaction::Transaction;
 use handlers::OperationContext;
-use language::diagnostics::Diagnostic;
 use run_model::deployment::{DeployedEstate, Deployment};
 use run_model::options::RunOptions;
 use run_model::reference::Answer;
@@ -158,16 +158,19 @@ impl Prepared<'_> {
         Ok(transaction.is_some_and(|body| body.phase != Phase::Waiting))
     }
 
-    /// Returns a warning if the state mirror could not be updated.
-    pub(super) async fn update_mirror(&self) -> Option<Diagnostic> {
-        state_mirror::keep(
-            &self.context,
-            &self.checkout.settings.estate,
-            &self.checkout.bundle,
-            &self.inputs,
-            &self.deployed.terraform,
-            self.runner.deadline,
-        )
-        .await
+    pub(super) fn mirror<'a>(&'a self, step: &Step<'a>) -> RunMirror<'a> {
+        RunMirror {
+            context: &self.context,
+            checkout: self.checkout,
+            inputs: &self.inputs,
+            state: &self.deployed,
+            state_files: step
+                .environment
+                .local
+                .as_ref()
+                .and_then(|local| local.state_files.as_ref()),
+            is_protected: step.environment.protected_estates().contains(&step.run.estate.0),
+            deadline: self.runner.deadline,
+        }
     }
 }

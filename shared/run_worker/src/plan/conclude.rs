@@ -77,8 +77,10 @@ pub(super) async fn conclude(
         has_work = reading.unsettled().next().is_some();
     }
     if !has_work && purpose == Purpose::Apply && !is_read_only {
-        has_work =
-            bucket_upkeep::needs_rewrite(&prepared.context.estate).await.map_err(RunError::from)?;
+        has_work = prepared.has_outdated_mirror
+            || bucket_upkeep::needs_rewrite(&prepared.context.estate)
+                .await
+                .map_err(RunError::from)?;
     }
     let is_stored = purpose == Purpose::Apply && has_work && !is_read_only;
     // Collect the files before the checks run, so that files which a check writes are not stored

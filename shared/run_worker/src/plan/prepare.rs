@@ -34,6 +34,7 @@ pub(super) struct Prepared {
     /// Whether `context` has a scratch estate in the place of one without records.
     pub(super) is_scratch: bool,
     pub(super) state_name: StateName,
+    pub(super) has_outdated_mirror: bool,
     pub(super) warnings: Diagnostics,
     pub(super) inputs: EstateInputs,
     /// Last, so that it is dropped after the providers that run in its directory.
@@ -126,6 +127,7 @@ pub(super) async fn prepare(
         new_estate: if selected.is_new { NewEstate::Declared } else { NewEstate::NotDeclared },
         is_scratch,
         state_name,
+        has_outdated_mirror: state.is_outdated_mirror(),
         warnings: diagnostics,
         inputs,
         checkout,

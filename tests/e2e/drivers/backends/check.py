@@ -45,7 +45,6 @@ estates = ["*"]
 actions = ["read", "plan", "apply"]
 [estates.net]
 repository = "localhost/acme/infra"
-mirror = "backend"
 approvals.required = false
 variables.cidr = "served"
 [estates.net.environment]
@@ -160,9 +159,8 @@ def after_the_migration(team):
     shutil.rmtree(team.net / ".terraform", ignore_errors=True)
     (team.folder / "initialized").rename(team.net / ".terraform")
     team.run(PLUMB, "plan", cwd=team.app, says='vpc = "new"')
-    team.run(PLUMB, "plan", cwd=team.outsider, code=1, says="was handed over")
+    team.run(PLUMB, "plan", cwd=team.outsider, says='vpc = "new"')
 
-    team.write("repository/plumb.toml", PROJECT + MIRROR)
     failures = [reply(503)]
     team.front.intercept = lambda request: failures.pop() if failures and is_unlock(request) else None
     assert "Warning" not in team.run(PLUMB, "apply", "-auto-approve", "-var=cidr=mirrored")
@@ -173,7 +171,7 @@ def after_the_migration(team):
         # Without its prefix the backend is valid, but leads to another object.
         (team.net / ".terraform").rename(team.folder / "initialized")
         team.configure(re.sub("prefix.*", "", team.cloud.block))
-        assert "was not checked" in team.run(PLUMB, "apply", "-auto-approve", says='"prefix" is missing')
+        assert "was not checked" in team.run(PLUMB, "apply", "-auto-approve", code=1, says='"prefix" is missing')
         other = {"version": 4, "serial": 1, "lineage": "other", "outputs": {"vpc": {"value": "other", "type": "string"}}}
         team.front.intercept = lambda request: reply(200, other) if "/o/default.tfstate" in request.target else None
         team.run(PLUMB, "plan", code=1, says="Backend configuration changed")
@@ -181,8 +179,7 @@ def after_the_migration(team):
         team.configure(team.cloud.block)
         shutil.rmtree(team.net / ".terraform", ignore_errors=True)
         (team.folder / "initialized").rename(team.net / ".terraform")
-    team.write("repository/plumb.toml", PROJECT)
-    return "after migrate and apply, readers get the records or the mirror, or are refused"
+    return "after migrate and apply, readers get the records or the mirror"
 
 
 def in_the_service(team):
@@ -227,7 +224,7 @@ def a_new_estate(team):
     assert "Warning" not in team.run(PLUMB, "apply", "-auto-approve", "-new-estate", cwd=team.folder / "first/net")
     team.run(PLUMB, "migrate", cwd=team.folder / "second/net", code=1, says="was handed over")
     team.front.intercept = lambda request: reply(404 if "alt" in request.query else 200, {}) if "team%2Fnew" in request.target else None
-    team.run(PLUMB, "apply", "-auto-approve", "-var=cidr=new", cwd=team.folder / "first/net", says="is not there")
+    team.run(PLUMB, "apply", "-auto-approve", "-var=cidr=new", cwd=team.folder / "first/net", code=1, says="is not there")
     team.front.intercept = lambda request: None
     return "a new estate's mirror has a pointer, and is not created a second time"
 

@@ -141,10 +141,11 @@ def create_engineer(home: pathlib.Path) -> dict[str, tuple[str, str]]:
 def create_stack_roles(outputs: dict[str, str]) -> None:
     """Each estate has its own roles in both of its accounts. Production's trust only the protected workers."""
     reads = ["ssm:Get*", "ssm:Describe*", "ssm:List*", "s3:GetObject", "s3:ListBucket", "kms:Decrypt"]
+    writes = ["ssm:*", "s3:PutObject", "s3:DeleteObject", "kms:GenerateDataKey"]
     for estate, workers in ((STAGING, ""), (PRODUCTION, "Protected")):
         for profile in (estate, SHARED):
             create_role(profile, f"{estate}-plan", outputs[f"{workers}PlanPrincipals"].split(","), reads)
-            create_role(profile, f"{estate}-apply", [outputs[f"{workers}ApplyPrincipal"]], [*reads, "ssm:*"])
+            create_role(profile, f"{estate}-apply", [outputs[f"{workers}ApplyPrincipal"]], [*reads, *writes])
 
 
 def set_health(estate: str, health: str) -> None:

@@ -136,8 +136,8 @@ locals {{ vpc = data.terraform_remote_state.net.outputs.vpc }}
     assert run(app, PLUMB, "output", "-raw", "service").stdout == "new"
     assert before.keys() <= objects(bucket).keys() and not list(root.glob("*/.plumb"))
     assert "plumbline_records" in run(net, TERRAFORM, "state", "list").stdout
-    run(net, TERRAFORM, "plan", "-detailed-exitcode")
-    print("ok: after migrate, a changed output reaches the second estate")
+    run(net, TERRAFORM, "plan", "-detailed-exitcode", "-var=cidr=new")
+    print("ok: after migrate, a changed output reaches the second estate and Terraform")
 
     for unit, arguments in ((net, ["-var=cidr=new"]), (app, [])):
         run(unit, TERRAFORM, "state", "push", "-", stdin=run(unit, PLUMB, "state", "pull").stdout)

@@ -2,6 +2,7 @@
 
 mod estates;
 mod findings;
+mod mirrors;
 mod next_to_state;
 mod programs;
 mod progress;
@@ -38,11 +39,12 @@ async fn check(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     } else {
         None
     };
+    let mut store = stores::Store::Readable;
     if let Some(target) = &target {
         settings::check(target, &mut findings);
         secrets::check(session, target, &mut findings).await;
         progress::say("Checking the record store and the repositories...");
-        let store = Box::pin(stores::check(session, target, &mut findings)).await;
+        store = Box::pin(stores::check(session, target, &mut findings)).await;
         let hosts = repositories::hosts(session, target);
         let heads = repositories::check(&hosts, target, &mut findings).await;
         let tried = estates::check(session, target, store, (&hosts, heads), &mut findings);
@@ -53,6 +55,9 @@ async fn check(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         Box::pin(stores::check_states(session, target, store, &mut findings)).await;
     }
     Box::pin(next_to_state::check(session, &mut findings)).await?;
+    if store == stores::Store::Readable {
+        Box::pin(mirrors::check(session, target.as_ref(), &mut findings)).await?;
+    }
     let has_estates = target.as_ref().is_none_or(|target| !target.deployment.estates.is_empty());
     check_api(session, flags, has_estates, &mut findings).await?;
     match (trial_api, &target) {

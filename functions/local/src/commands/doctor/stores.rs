@@ -3,7 +3,6 @@
 
 use super::findings::{Area, Cause, Findings, Outcome};
 use super::target::Target;
-use crate::commands::dropped_encryption;
 use crate::commands::setup::unmigrated_state;
 use crate::session::Session;
 use crate::survey::EstateSurvey;
@@ -40,16 +39,6 @@ pub(super) async fn check_states(
         let dialect = target.project.language.dialect;
         let sources = target.sources.clone();
         let estate = &EstateSurvey::read_into(sources, &target.root, table, dialect);
-        let missing = dropped_encryption::missing_settings(&target.project.store, &estate.backend);
-        if !missing.is_empty() {
-            let message = "The records of these estates are in the bucket of their states, but lack the encryption or the ACL that their backends set.";
-            let fix = "Give all readers of the records access to the key, if there is one. Then add the settings next to each estate's name to [store.s3] in plumb.toml. A store has one key, so choose one if they differ.";
-            findings.add_estate(
-                name,
-                Area::Store.cause(Outcome::Warned, message, fix),
-                missing.join(", "),
-            );
-        }
         let project = (target.root.as_path(), &target.project);
         let backend_config = deployed.backend_config.clone();
         let pointer =

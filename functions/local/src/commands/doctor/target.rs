@@ -173,7 +173,7 @@ fn for_server(root: &Path, project: &Project) -> Result<Resources, Box<dyn Error
         Err(refusal) if project.estates.is_empty() => return Err(refusal.into()),
         served => served.err(),
     };
-    let local = LocalDeployment { project: Project::default(), folder: local_server::folder(root) };
+    let local = LocalDeployment::new(Project::default(), local_server::folder(root));
     let path = local.settings();
     let settings =
         std::fs::read(&path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;

@@ -5,12 +5,15 @@ use super::changes::Former;
 use super::checkouts::{Checkout, WITH_HISTORY};
 use super::story::{Estate, Known, Phase, Repository, Store, Story, Tables};
 use super::{Fault, GATE, LENGTH, Verdict, files, require};
+use crate::scene::flat;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Action {
     Apply,
     Run,
     TerraformApply,
+    /// Terraform applies a commit that Plumbline has applied.
+    ForgottenJob,
     Migrate,
     MigrateAll,
     GoBack,
@@ -35,7 +38,7 @@ pub(super) enum Action {
 
 /// The seeds take these in turn as their first action, so that the gate's few seeds differ.
 /// The length has no factor in common with the cycle of backends.
-const ACTIONS: [Action; 31] = [
+const ACTIONS: [Action; 33] = [
     Action::Run,
     Action::Run,
     Action::Run,
@@ -44,8 +47,8 @@ const ACTIONS: [Action; 31] = [
     Action::MoveState,
     Action::ChangeStore,
     Action::MistypeKey,
-    Action::Apply,
     Action::Read,
+    Action::ForgottenJob,
     Action::GoBack,
     Action::MigrateAll,
     Action::DeleteWorkspace,
@@ -67,6 +70,8 @@ const ACTIONS: [Action; 31] = [
     Action::AddOnTwoBranches,
     Action::RenameEstateAndDirectory,
     Action::AddOnTwoBranches,
+    Action::Apply,
+    Action::ForgottenJob,
 ];
 
 impl Story {
@@ -117,7 +122,9 @@ impl Story {
         if !is_old && self.dice.one_in(2) {
             self.leave_empty_state();
         }
-        if self.dice.one_in(2) || matches!(first, Action::Run | Action::TerraformApply) {
+        if self.dice.one_in(2)
+            || matches!(first, Action::Run | Action::TerraformApply | Action::ForgottenJob)
+        {
             self.terraform_apply()?;
             // Next to a state in S3, the backend alone selects the records, as in Terraform.
             let is_unchecked =
@@ -166,6 +173,10 @@ impl Story {
             _ if !self.backend.holds_states() => false,
             Action::Run => self.can_use_service(),
             Action::TerraformApply => self.estate().phase != Phase::BeganInPlumbline,
+            Action::ForgottenJob => {
+                self.estate().phase != Phase::BeganInPlumbline
+                    && (!self.backend.is_in_checkout() || self.ignores_states)
+            }
             Action::MigrateAll => has_tables && !self.must_select_workspace(),
             Action::ChangeStore => has_tables,
             Action::DeleteWorkspace => self.backend.has_workspaces() && !self.defines_workspace,
@@ -190,6 +201,7 @@ impl Story {
                 self.terraform_apply()?;
                 self.reconcile()
             }
+            Action::ForgottenJob => self.forget_job(),
             Action::Migrate => {
                 if !self.ignores_states {
                     self.go_anywhere();
@@ -215,14 +227,30 @@ impl Story {
         }
     }
 
+    fn forget_job(&mut self) -> Verdict {
+        self.establish(Known::Nothing)?;
+        if self.estate().is_old {
+            self.apply()?;
+            self.migrate()?;
+        } else {
+            self.go_to_state();
+            self.apply()?;
+        }
+        self.run_forgotten_job()?;
+        self.apply()?;
+        self.check_pointer()
+    }
+
     pub(super) fn migrate(&mut self) -> Verdict {
         self.work(&["migrate"])?;
         let estate = self.estate_mut();
+        estate.is_old = false;
         estate.known = estate.known.max(Known::State);
         if estate.phase == Phase::InTerraform {
             estate.phase = Phase::Migrated;
         }
         self.check_pointer()?;
+        self.terraform_plan()?;
         self.check_output()
     }
 
@@ -265,11 +293,27 @@ impl Story {
         };
         if self.allows(Action::MigrateAll) && self.dice.one_in(4) {
             self.for_each_member(Story::catch_up)?;
+            self.for_each_member(Story::take_state_out_of_git)?;
             self.succeed(&["migrate", "-all", "-back"])?;
             return self.for_each_member(resume_terraform);
         }
+        self.take_state_out_of_git()?;
         self.work(&BACK)?;
         resume_terraform(self)
+    }
+
+    /// Goes back into a tracked file, which must be refused, and runs the advised command.
+    fn take_state_out_of_git(&mut self) -> Verdict {
+        if !self.estate().has_records() || self.objects_in_git().is_none() {
+            return Ok(());
+        }
+        self.catch_up()?;
+        let refusal = flat(&self.attempt(&["migrate", "-back"])?.stderr);
+        let command = refusal.split('`').find_map(|part| part.strip_prefix("git "));
+        let command = command.ok_or(Fault::NoAdvice)?;
+        self.record_line(format!("git {command}"));
+        files::git(&self.directory(), &Vec::from_iter(command.split(' ')));
+        Ok(())
     }
 
     /// Plans a configuration that reads the estate through `terraform_remote_state`.

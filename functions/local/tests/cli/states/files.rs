@@ -40,6 +40,10 @@ pub(super) fn copy(from: &Path, to: &Path) {
 }
 
 pub(super) fn git(directory: &Path, arguments: &[&str]) {
+    git_output(directory, arguments);
+}
+
+pub(super) fn git_output(directory: &Path, arguments: &[&str]) -> Vec<u8> {
     let output = Command::new("git")
         .args([
             "-c",
@@ -62,4 +66,5 @@ pub(super) fn git(directory: &Path, arguments: &[&str]) {
         "git {arguments:?}: {}",
         String::from_utf8_lossy(&output.stderr)
     );
+    output.stdout
 }

@@ -70,6 +70,7 @@ impl Story {
             self.backend.remove(&self.address());
         }
         self.select_workspace();
+        self.estate_mut().is_old = true;
         self.estate_mut().known = if is_migrated { Known::State } else { Known::Nothing };
     }
 }

@@ -38,11 +38,16 @@ impl Story {
             Store::Unset | Store::InCheckout => "[store.dir]\npath = \".plumb\"\n".to_owned(),
             _ => self.store_table(),
         };
-        let settings = format!(
+        let mut settings = format!(
             "run_variables = [\"who\", \"v\"]\nworkspace = {:?}\nread_only = {}",
             self.workspace,
             store == Store::Unset
         );
+        // A run sends the state only to a server that the deployment names.
+        if let Backend::Gcs(server) = &self.backend {
+            settings +=
+                &format!("\nbackend_config.storage_custom_endpoint = {:?}", server.endpoint());
+        }
         let server = Server::with_store(&table, &[("net", "", &settings)]);
         let clone = server.laptop.scene.path();
         git(clone, &["remote", "add", "origin", &self.url()]);
@@ -119,9 +124,13 @@ impl Story {
             self.reconcile()?;
             run = self.submit();
             require(self.said(ONE_MORE), Fault::WrongObjects)?;
+            if self.expects_current_state() && self.dice.one_in(2) {
+                self.run_forgotten_job()?;
+            }
         }
         require(self.approve(&run), Fault::OrdinaryWorkRefused)?;
         self.cloud.create(self.current, self.cloud.count(self.current))?;
+        self.terraform_plan()?;
         self.mistype_deployed_key()
     }
 

@@ -84,6 +84,8 @@ pub(super) struct Estate {
     pub(super) key: usize,
     pub(super) phase: Phase,
     pub(super) known: Known,
+    /// Whether only an earlier release has migrated it.
+    pub(super) is_old: bool,
     /// Whether only another branch has it.
     pub(super) is_unmerged: bool,
     /// The checkouts that were last used with other settings, and may need another `init`.

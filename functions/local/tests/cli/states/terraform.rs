@@ -1,6 +1,7 @@
 //! A simulated Terraform, which knows only the state in the backend.
 
 use super::backends::Address;
+use super::checkouts::Checkout;
 use super::story::{Phase, Story};
 use super::{Fault, Verdict, files, require};
 use serde_json::{Value, json};
@@ -31,6 +32,58 @@ impl Story {
     pub(super) fn check_pointer(&self) -> Verdict {
         let has_pointer = !self.instances("plumbline_records").is_empty();
         require(has_pointer == self.estate().has_records(), Fault::WrongPointer)
+    }
+
+    /// Whether the team can expect Terraform to know of an apply in the current checkout. A state
+    /// in Git must not learn of it, and one in another checkout cannot.
+    pub(super) fn expects_current_state(&self) -> bool {
+        let estate = self.estate();
+        let is_in_reach = !self.backend.is_in_checkout()
+            || self.ignores_states && self.checkout == Checkout::Home;
+        estate.phase == Phase::Migrated && !estate.is_old && is_in_reach
+    }
+
+    /// Reads the output as another team's configuration does, and plans the current commit.
+    pub(super) fn terraform_plan(&mut self) -> Verdict {
+        if !self.expects_current_state() {
+            return Ok(());
+        }
+        self.record_line("terraform plan; terraform output");
+        require(
+            self.instances("object").len() == self.cloud.count(self.current),
+            Fault::CreatedTwice,
+        )?;
+        let state = self.backend.get(&self.address()).unwrap_or_default();
+        require(
+            state["outputs"]["o"]["value"] == self.cloud.output(self.current),
+            Fault::WrongOutput,
+        )
+    }
+
+    /// A job that was never turned off applies the current commit with Terraform, several times.
+    /// That changes nothing but the serial and the pointer, and must not stop the team.
+    pub(super) fn run_forgotten_job(&mut self) -> Verdict {
+        self.record_line("terraform apply  # a forgotten job");
+        for index in self.instances("object").len()..self.cloud.count(self.current) {
+            self.cloud.create(self.current, index)?;
+        }
+        let address = self.address();
+        let mut state = self.backend.get(&address).ok_or(Fault::WrongObjects)?;
+        let runs = 1 + self.dice.below(6) as u64;
+        state["serial"] = (state["serial"].as_u64().unwrap() + runs).into();
+        state["resources"].as_array_mut().unwrap().retain(|resource| resource["mode"] == "managed");
+        self.backend.put(&address, &state);
+        Ok(())
+    }
+
+    /// The number of objects in the state, if it is a file that Git tracks.
+    pub(super) fn objects_in_git(&self) -> Option<usize> {
+        if !self.backend.is_in_checkout() || self.checkout == Checkout::WithoutGit {
+            return None;
+        }
+        let file = self.backend.object(&self.address());
+        let listed = files::git_output(&self.directory(), &["ls-files", "--", &file]);
+        (!listed.is_empty()).then(|| self.instances("object").len())
     }
 
     /// Leaves an empty default state, as `terraform init` always does in `gcs`.
@@ -97,11 +150,8 @@ impl Story {
         let refused = self.attempt(&["apply", "-auto-approve", &who, &count])?;
         self.follow_advice(&refused.stderr)?;
         self.succeed(&["plan", &who, &count])?;
-        require(
-            self.backend.common().0 == "local" || self.said("renew the pointer"),
-            Fault::WrongMessage,
-        )?;
-        self.succeed(&["migrate"])?;
-        self.check_pointer()
+        let is_noticed = self.backend.common().0 == "local" || self.said("renew the pointer");
+        require(is_noticed || self.check_pointer().is_ok(), Fault::WrongMessage)?;
+        self.migrate()
     }
 }

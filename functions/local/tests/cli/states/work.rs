@@ -15,6 +15,7 @@ impl Story {
         if !self.backend.certificate().is_empty() {
             command.env("SSL_CERT_FILE", self.scene.path().join("roots.pem"));
         }
+        let objects_in_git = self.objects_in_git();
         let output = command.current_dir(self.directory()).output().unwrap();
         let [stdout, stderr] =
             [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
@@ -31,6 +32,9 @@ impl Story {
         ));
         self.last_output = format!("{stdout}{stderr}");
         self.cloud.judge(self.current)?;
+        if objects_in_git.is_some() {
+            require(self.objects_in_git() <= objects_in_git, Fault::SecretsInGit)?;
+        }
         require(!self.is_offered_other_records(), Fault::WrongMessage)?;
         require(matches!(code, 0 | 1) && !stderr.contains("panicked"), Fault::Crash)?;
         Ok(CommandOutput { code, stdout, stderr })
@@ -120,7 +124,7 @@ impl Story {
             Phase::InTerraform => Phase::Migrated,
             phase => phase,
         };
-        Ok(())
+        self.terraform_plan()
     }
 
     /// Prepares an action that needs records, and that no program could get right knowing less.

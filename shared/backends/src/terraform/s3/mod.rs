@@ -238,9 +238,26 @@ impl S3Backend {
     }
 
     pub(crate) async fn read(&self, workspace: &str) -> Result<BackendState, BackendError> {
-        let place = self.objects.url(workspace);
-        match self.get(&self.objects.key(workspace)).await {
-            Ok(held) => Ok(BackendState { place, file: held.map(|held| held.content) }),
+        let state = self.read_state(&self.objects.key(workspace)).await?;
+        let file = state.map(|(held, _)| held.content);
+        Ok(BackendState { place: self.objects.url(workspace), file })
+    }
+
+    /// The KMS key of a workspace's state, which may be its bucket's default.
+    ///
+    /// # Errors
+    /// If the state cannot be read.
+    pub async fn kms_key_of(&self, workspace: &str) -> Result<Option<String>, BackendError> {
+        let state = self.read_state(&self.objects.key(workspace)).await?;
+        Ok(state.and_then(|(_, kms_key)| kms_key))
+    }
+
+    /// The state with this object key, and its KMS key.
+    async fn read_state(&self, key: &str) -> Result<Option<(Held, Option<String>)>, BackendError> {
+        let bucket = &self.objects.bucket;
+        let place = format!("s3://{bucket}/{key}");
+        match read_with_kms_key(&self.connection, bucket, key, None).await {
+            Ok(state) => Ok(state),
             Err(failure) if failure.has_code("NoSuchBucket") => {
                 Err(BackendError::NoBucket { place, problem: failure.to_string() })
             }
@@ -299,6 +316,15 @@ pub(crate) async fn read_object(
     key: &str,
     owner: Option<String>,
 ) -> Result<Option<Held>, SdkFailure> {
+    Ok(read_with_kms_key(connection, bucket, key, owner).await?.map(|(held, _)| held))
+}
+
+async fn read_with_kms_key(
+    connection: &S3Connection,
+    bucket: &str,
+    key: &str,
+    owner: Option<String>,
+) -> Result<Option<(Held, Option<String>)>, SdkFailure> {
     let request =
         connection.s3().get_object().bucket(bucket).key(key).set_expected_bucket_owner(owner);
     let read = retrying::send(Retries::for_idempotent_request(), || async {
@@ -308,8 +334,9 @@ pub(crate) async fn read_object(
             }
         })?;
         let version = object.e_tag().map(str::to_owned);
+        let kms_key = object.ssekms_key_id().map(str::to_owned);
         let body = object.body.collect().await.map_err(|error| SdkFailure::interrupted(&error))?;
-        Ok(Held { content: body.into_bytes(), version })
+        Ok((Held { content: body.into_bytes(), version }, kms_key))
     });
     match read.await {
         Ok(held) => Ok(Some(held)),

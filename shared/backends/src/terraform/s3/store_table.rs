@@ -43,6 +43,12 @@ impl BackendSettings {
         entries
     }
 
+    /// The KMS key that an `s3` backend requests for its state.
+    pub fn kms_key(&self) -> Option<String> {
+        let ("s3", Ok(options)) = (self.kind.as_str(), self.write_options()) else { return None };
+        options.kms_key().map(str::to_owned)
+    }
+
     /// Checks the ACL of an `s3` backend, which S3 would refuse only at the first write.
     ///
     /// # Errors

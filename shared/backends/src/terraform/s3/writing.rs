@@ -6,8 +6,10 @@ use crate::terraform::state::{LockHolder, StateBackend, locked};
 use crate::terraform::{BackendError, BackendReader, BackendSettings, Held, S3Backend};
 use async_trait::async_trait;
 use bytes::Bytes;
+use records::Encryption;
+use records::s3::{DefaultKey, WriteOptions};
 use retries::{Cause, Retries};
-use std::sync::OnceLock;
+use std::sync::{Mutex, OnceLock, PoisonError};
 
 /// One workspace's state, with its lock file and its items in the lock table.
 pub struct S3State {
@@ -20,6 +22,8 @@ pub struct S3State {
     info: String,
     /// The info of a lock with this holder's id that was already in the table.
     found_info: OnceLock<String>,
+    /// The KMS key that the state had when it was last read.
+    kms_key: Mutex<Option<String>>,
 }
 
 impl S3State {
@@ -36,6 +40,7 @@ impl S3State {
             lock_file: settings.switch("use_lockfile")?.then(|| format!("{key}.tflock")),
             info: holder.to_json(&path),
             found_info: OnceLock::new(),
+            kms_key: Mutex::default(),
             table: LockTable::from_settings(settings, path, &bucket.sdk, reader)?,
             holder,
             bucket,
@@ -64,11 +69,34 @@ impl S3State {
         BackendError::Unwritable { place: self.place(), problem }
     }
 
+    /// The backend's options. If they name no key, as in a checkout that lacks a `-backend-config`
+    /// option, the state keeps the one that it has, unless the bucket gives it its own.
+    async fn write_options(&self) -> WriteOptions {
+        let options = self.bucket.write_options.clone();
+        let present = self.kms_key.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let (Some(key), None) = (present, options.kms_key()) else { return options };
+        if options.encryption == Encryption::BucketDefault
+            && matches!(self.bucket.connection.default_key().await, DefaultKey::Kms(_))
+        {
+            return options;
+        }
+        WriteOptions { encryption: Encryption::Kms(key), ..options }
+    }
+
+    /// Checks that the state may be written, with a write whose condition fails because the state
+    /// exists. S3 checks the permission first.
+    pub(crate) async fn check_write(&self) -> Result<(), BackendError> {
+        let Some(held) = self.read().await? else { return Ok(()) };
+        let written = self.put(&self.key, held.content, None).await;
+        written.map(drop).map_err(|problem| self.unwritable(problem))
+    }
+
     /// Overwrites the object if its ETag is `over`, or creates it if `over` is `None`. Returns
     /// false if that condition fails.
     async fn put(&self, key: &str, content: Bytes, over: Option<String>) -> Result<bool, String> {
+        let options = self.write_options().await;
         let written = retrying::send(Retries::for_write(), || async {
-            let request = self.bucket.write_options.apply(self.bucket.connection.s3().put_object());
+            let request = options.apply(self.bucket.connection.s3().put_object());
             let request = match &over {
                 Some(tag) => request.if_match(tag),
                 None => request.if_none_match("*"),
@@ -179,10 +207,9 @@ impl StateBackend for S3State {
     }
 
     async fn read(&self) -> Result<Option<Held>, BackendError> {
-        self.bucket.get(&self.key).await.map_err(|error| BackendError::Refused {
-            place: self.place(),
-            problem: error.to_string(),
-        })
+        let (held, kms_key) = self.bucket.read_state(&self.key).await?.unzip();
+        *self.kms_key.lock().unwrap_or_else(PoisonError::into_inner) = kms_key.flatten();
+        Ok(held)
     }
 
     async fn verify(&self, content: &[u8]) -> Result<(), BackendError> {

@@ -213,25 +213,9 @@ impl<'a> Reader<'a> {
     }
 
     async fn default_key(&self) -> Result<KeyReading, Unread> {
-        let answer = self
-            .s3
-            .get_bucket_encryption()
-            .bucket(self.connection.bucket())
-            .set_expected_bucket_owner(self.connection.expected_bucket_owner())
-            .send()
-            .await;
-        let configuration = match answer {
-            Ok(answer) => answer.server_side_encryption_configuration,
-            Err(error) => {
-                let operation = ("GetBucketEncryption", "s3:GetEncryptionConfiguration");
-                let code = "ServerSideEncryptionConfigurationNotFoundError";
-                self.not_set(code, operation, error.into())?;
-                None
-            }
-        };
-        let default = configuration
-            .and_then(|configuration| configuration.rules.into_iter().next())
-            .and_then(|rule| rule.apply_server_side_encryption_by_default);
+        let default = self.connection.default_encryption().await.map_err(|failure| {
+            self.unread("GetBucketEncryption", "s3:GetEncryptionConfiguration", failure)
+        })?;
         let algorithm = default.as_ref().map(|default| default.sse_algorithm.as_str().to_owned());
         match default.and_then(|default| default.kms_master_key_id).filter(|key| !key.is_empty()) {
             Some(key) => self.key(key).await,

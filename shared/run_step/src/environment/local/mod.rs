@@ -23,6 +23,7 @@ pub use handover::Handover;
 pub use owner_file::OwnerFileError;
 pub use secret_files::SecretFiles;
 
+use backends::terraform::StateBackend;
 use engine_model::record_format::key::encode;
 use mirror_folder::MirrorFolder;
 use project_settings::Project;
@@ -38,9 +39,24 @@ pub struct LocalDeployment {
     /// directory.
     pub project: Project,
     pub folder: PathBuf,
+    /// Set only for a running server.
+    pub state_files: Option<StateFiles>,
+}
+
+/// The local Terraform states in a server's own clone, which its runs update as mirrors.
+#[derive(Clone, Debug)]
+pub struct StateFiles {
+    /// The folder of `plumb.toml`.
+    pub root: PathBuf,
+    /// Opens a file, unless Git tracks it.
+    pub open: fn(PathBuf) -> Option<Box<dyn StateBackend>>,
 }
 
 impl LocalDeployment {
+    pub fn new(project: Project, folder: PathBuf) -> LocalDeployment {
+        LocalDeployment { project, folder, state_files: None }
+    }
+
     /// The path of `deployment.toml`.
     pub fn settings(&self) -> PathBuf {
         self.folder.join(OBJECT)

@@ -11,11 +11,13 @@ use crate::wire::{Answer, parameter};
 
 /// The most keys in one page of a listing, as in S3.
 const PAGE: usize = 1000;
+const KMS_KEY: &str = "x-amz-server-side-encryption-aws-kms-key-id";
 
 #[derive(Clone)]
 pub(super) struct Object {
     pub(super) body: Bytes,
     etag: String,
+    kms_key: String,
 }
 
 impl State {
@@ -28,7 +30,10 @@ impl State {
     fn put_encrypted(&mut self, key: &str, body: Bytes, kms_key: &str) -> String {
         let digest = Sha256::new().chain_update(&body).chain_update(kms_key).finalize();
         let etag = hex::encode(&digest[..16]);
-        self.objects.insert(key.to_owned(), Object { body, etag: etag.clone() });
+        self.objects.insert(
+            key.to_owned(),
+            Object { body, etag: etag.clone(), kms_key: kms_key.to_owned() },
+        );
         etag
     }
 
@@ -48,11 +53,13 @@ impl State {
         match received.method.as_str() {
             "GET" => match present {
                 None => missing(),
-                Some(present) => Answer {
-                    status: 200,
-                    headers: vec![("etag", format!("\"{}\"", present.etag))],
-                    body: present.body.clone(),
-                },
+                Some(present) => {
+                    let mut headers = vec![("etag", format!("\"{}\"", present.etag))];
+                    if !present.kms_key.is_empty() {
+                        headers.push((KMS_KEY, present.kms_key.clone()));
+                    }
+                    Answer { status: 200, headers, body: present.body.clone() }
+                }
             },
             "PUT" => {
                 match if_none_match {
@@ -66,7 +73,7 @@ impl State {
                         );
                     }
                 }
-                let kms_key = received.headers.get("x-amz-server-side-encryption-aws-kms-key-id");
+                let kms_key = received.headers.get(KMS_KEY);
                 let etag = self.put_encrypted(key, body, kms_key.map_or("", String::as_str));
                 let headers = vec![("etag", format!("\"{etag}\""))];
                 Answer { status: 200, headers, body: Bytes::new() }

@@ -65,7 +65,7 @@ impl<'a> Sandbox<'a> {
             let variables = [(STORE_VARIABLE.to_owned(), directory.display().to_string())].into();
             (variables, step.child_environment(session_variables), None)
         } else {
-            let copy = LocalDeployment { project, folder: root.to_owned() };
+            let copy = LocalDeployment::new(project, root.to_owned());
             let server =
                 LocalDeployment { folder: local_server::folder(&target.root), ..copy.clone() };
             std::fs::write(copy.settings(), &target.settings)?;

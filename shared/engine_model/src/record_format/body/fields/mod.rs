@@ -15,6 +15,7 @@ mod footprint;
 mod history;
 mod output_definition;
 mod owner;
+mod records_key;
 mod references;
 mod result;
 mod updating;
@@ -30,6 +31,7 @@ pub use footprint::{EarlierUses, Footprint};
 pub use history::{Digest, HistorySummary};
 pub use output_definition::{OutputUses, RecordedDefinition};
 pub use owner::{OwnerDetails, Repository};
+pub use records_key::RecordsKey;
 pub use references::References;
 pub use result::StoredResult;
 pub use updating::Updating;
@@ -70,9 +72,18 @@ fields! { unreadable_in_estate:
     /// `true` once that pointer is known to have reached Terraform's state.
     POINTER_WRITTEN: bool = "pointer_written", Essential,
         "a Terraform state that has lost its pointer may go unnoticed";
+    /// Whether Terraform's state is kept up to date. Absent until a migration has chosen.
+    MIRRORS_STATE: bool = "mirrors_state", Essential,
+        "Terraform's state is not kept up to date until you migrate it again";
     /// `true` if the store is next to a state in S3, and uses that backend's encryption and ACL.
     WRITES_LIKE_STATE: bool = "writes_like_state", Essential,
-        "records get the bucket's default encryption, unless plumb.toml sets encrypt_like_state";
+        "records lack the backend's encrypt and acl, unless plumb.toml sets encrypt_like_state";
+    /// The KMS key that writes request. Absent if no record has one.
+    RECORDS_KEY: RecordsKey = "kms_key", Essential,
+        "a checkout whose settings name no KMS key may write records without one";
+    /// The bucket's default KMS key, if every record without a key of its own is known to have it.
+    DEFAULT_KEY: String = "default_kms_key", Optional,
+        "the next apply may write all records again";
     /// Each encryption that a record in a bucket may have. If absent, all have the default one.
     ENCRYPTIONS: BTreeSet<Encryption> = "encryptions", Optional,
         "the next apply may write all records again";

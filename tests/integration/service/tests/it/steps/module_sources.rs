@@ -168,7 +168,7 @@ async fn a_scan_gets_no_module_that_another_login_has_downloaded() {
     let login = "modules.git.'github.com' = { username = 'x', token = 'a' }";
     let mut scene = scene("");
     let project = scene.environment.project().unwrap();
-    let local = LocalDeployment { project, folder: scene.folder.path().join("local") };
+    let local = LocalDeployment::new(project, scene.folder.path().join("local"));
     let settings = local.settings();
     let secret = local.secrets_folder().join("a");
     std::fs::create_dir_all(local.secrets_folder()).unwrap();

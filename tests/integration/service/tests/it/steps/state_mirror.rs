@@ -18,15 +18,19 @@ async fn the_state_goes_where_the_deployment_says_and_nowhere_that_a_commit_says
         )
     };
     let plumb = format!("{PLUMB}{}", mirror("of-the-commit"));
-    for (entry, warns) in [(String::new(), true), (mirror("taken"), true), (mirror("state"), false)]
-    {
+    for (entry, warns, fails) in [
+        (String::new(), true, false),
+        (mirror("taken"), true, true),
+        (mirror("state"), false, false),
+    ] {
         let mut scene = scene(&format!("{DEPLOYMENT}approvals.required = false\n{entry}"));
         scene.environment.store_environment = Arc::new(OneBucket);
         let run = scene.begin("r1", Mode::Deploy).await;
         let files = [("plumb.toml", plumb.as_str()), ("network/main.tf", CONFIGURATION)];
         let run = success(scene.plan(&success(scene.fetch(&run, &files).await)).await);
-        assert!(matches!(scene.apply(&run).await, Answer::Success { .. }));
-        let text = scene.report(&run, Outcome::Applied, None).await.text;
+        assert_eq!(matches!(scene.apply(&run).await, Answer::Success { .. }), !fails);
+        let outcome = if fails { Outcome::Failed } else { Outcome::Applied };
+        let text = scene.report(&run, outcome, None).await.text;
         assert_eq!(text.contains("The state mirror is out of date"), warns, "{text}");
     }
     assert_eq!(server.keys(), ["state", "taken"]);

@@ -5,6 +5,7 @@ use engine_model::environment::identifiers::Principal;
 use engine_model::record_format::key::EstateName;
 use engine_model::state::backend_location::BackendLocation;
 use engine_transaction::estate::Estate;
+use run_model::protection::ESTATES_VARIABLE;
 use run_model::reference::{Answer, Mode, Outcome};
 use std::sync::Arc;
 use test_environment::OneBucket;
@@ -215,6 +216,59 @@ async fn the_backends_state_is_kept_as_the_mirror() {
     assert!(matches!(scene.apply(&run).await, Answer::Success { .. }));
     let mirror: serde_json::Value = serde_json::from_slice(&server.state().unwrap()).unwrap();
     assert_eq!(mirror["outputs"]["o"]["value"], "new");
+}
+
+/// A scene whose estate was migrated from the bucket, with that state as its mirror.
+async fn with_default_mirror(server: &BucketServer, settings: &str) -> Scene {
+    server.put("net", state(3, "old"));
+    let scene = deployed(settings);
+    let migrated = engine_model::state_file::read(state(3, "old").as_bytes()).unwrap();
+    let estate = estate(&scene, "network").await;
+    let by = Principal::from_stored("ada");
+    estate.take_over(&migrated, &Default::default(), "net", &by).await.unwrap();
+    estate.choose_mirror(true).await.unwrap();
+    scene
+}
+
+fn mirrored_output(server: &BucketServer) -> serde_json::Value {
+    let state: serde_json::Value = serde_json::from_slice(&server.get("net").unwrap()).unwrap();
+    state["outputs"]["o"]["value"].clone()
+}
+
+#[tokio::test]
+async fn a_denied_mirror_fails_the_run_and_the_next_run_repairs_it() {
+    let server = BucketServer::start();
+    let scene = with_default_mirror(&server, "").await;
+    let main = in_bucket(&server);
+    server.intercept(|request| {
+        request.is_write().then(|| test_servers::Answer::s3_error(403, "AccessDenied", "No"))
+    });
+    let run = success(plan(&scene, "r1", Mode::Deploy, &main).await);
+    let message = refusal(&scene, scene.apply(&run).await).await;
+    assert!(message.contains("s3:PutObject"), "{message}");
+    let outputs = estate(&scene, "network").await.outputs().await.unwrap();
+    assert_eq!(outputs["o"].value.as_str(), Some("new"));
+
+    server.pass_all();
+    let run = success(plan(&scene, "r2", Mode::Deploy, &main).await);
+    assert!(matches!(scene.apply(&run).await, Answer::Success { .. }));
+    scene.report(&run, Outcome::Applied, None).await;
+    assert_eq!(mirrored_output(&server), "new");
+    assert!(matches!(plan(&scene, "r3", Mode::Deploy, &main).await, Answer::NothingToDo { .. }));
+}
+
+#[tokio::test]
+async fn a_setting_or_protection_ends_the_default_mirror() {
+    for (settings, protected) in [("mirror = 'off'", ""), ("", "network")] {
+        let server = BucketServer::start();
+        let mut scene = with_default_mirror(&server, settings).await;
+        scene.environment.variables.insert(ESTATES_VARIABLE.to_owned(), protected.to_owned());
+        let run = success(plan(&scene, "r1", Mode::Deploy, &in_bucket(&server)).await);
+        assert!(matches!(scene.apply(&run).await, Answer::Success { .. }));
+        assert_eq!(mirrored_output(&server), "old");
+        let header = estate(&scene, "network").await.read_header().await.unwrap().unwrap();
+        assert!(!header.mirrors_state());
+    }
 }
 
 #[tokio::test]
