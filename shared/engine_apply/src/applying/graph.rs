@@ -46,6 +46,11 @@ pub(crate) fn build(
     })
 }
 
+/// The key of every object that is deposed in a graph which is only analysed.
+pub(super) fn placeholder_key() -> DeposedKey {
+    DeposedKey::new([0; 4])
+}
+
 /// The graph with placeholder deposed keys. It is for analysing a plan, and must not be walked to
 /// apply one.
 pub(crate) fn rehearse(
@@ -53,7 +58,7 @@ pub(crate) fn rehearse(
     plan: &Plan,
     targets: &[Target],
 ) -> Graph<Vertex> {
-    assemble(configuration, plan, targets, None, || DeposedKey::new([0; 4])).graph
+    assemble(configuration, plan, targets, None, placeholder_key).graph
 }
 
 /// A warning that lists the planned changes that an apply with these targets skips, if any.
@@ -65,7 +70,7 @@ pub fn skipped_changes_warning(
     if targets.is_empty() {
         return None;
     }
-    will_skip(&assemble(configuration, plan, targets, None, || DeposedKey::new([0; 4])).skipped)
+    will_skip(&assemble(configuration, plan, targets, None, placeholder_key).skipped)
 }
 
 fn assemble(
@@ -192,6 +197,7 @@ fn work_graph<'a>(
     // The data sources of checks are read after all deletions, so no deletion can wait for them.
     parts.retain(|part| !is_in_check(configuration, &part.change.address));
     deletion_order::order(&mut graph, plan, &parts);
+    deletion_order::delete_namesakes_first(configuration, plan, &mut graph, &parts);
     settle_before_checks(configuration, &mut graph);
     (graph, parts)
 }

@@ -64,7 +64,6 @@ pub(crate) use object_keys::record_object_keys;
 pub use options::{ApplyOptions, PollConfig};
 pub(crate) use parents::Parents;
 pub use placement::TimeBudget;
-pub(crate) use renames::warn_of_renames;
 pub(crate) use settling::Settling;
 pub(crate) use takeover::{Takeover, called_provider, settle, settle_without_provider};
 pub(crate) use validated_updates::ValidatedUpdates;
@@ -440,7 +439,8 @@ async fn record_checks(walk: &ApplyWalk, checks: &CheckResults, diagnostics: &mu
     }
 }
 
-/// Reports cycles between deletions and changes, which would keep the plan from being applied.
+/// Reports cycles between deletions and changes, which would keep the plan from being applied, and
+/// objects that change their addresses without `moved`.
 pub(crate) fn check_order(context: &EvalContext, plan: &Plan, targets: &[Target]) -> Diagnostics {
     let deletes = |change: &ResourceInstanceChange| {
         change.action == Action::Delete || change.action.is_replace()
@@ -448,7 +448,10 @@ pub(crate) fn check_order(context: &EvalContext, plan: &Plan, targets: &[Target]
     // References cannot form a cycle, or planning would have failed. Only deletions and actions add
     // edges.
     if plan.changes.resources.iter().any(deletes) || !plan.changes.actions.all.is_empty() {
-        has_cycles(context, &graph::rehearse(&context.configuration, plan, targets));
+        let graph = graph::rehearse(&context.configuration, plan, targets);
+        has_cycles(context, &graph);
+        context.report(renames::check(context, plan, &graph));
     }
+    context.report(renames::check_untargeted(context, plan));
     context.take_diagnostics()
 }

@@ -11,10 +11,12 @@ use engine_model::plan::Plan;
 use engine_model::plan::changes::ResourceInstanceChange;
 use engine_model::provider_facts::ProviderFacts;
 use engine_model::saved_plan::inputs::{ObjectKeys, key_digest};
+use language::module::Configuration;
 use providers::TypedSchema;
 use serde_json::{Value as Json, json};
 use std::collections::BTreeMap;
 use values::address::ResourceMode;
+use values::schema::{Attribute, Block};
 use values::{Type, Value};
 
 /// The arguments that usually name an object, in a type whose key is unknown. The first counts.
@@ -26,6 +28,30 @@ const CONTENTS: [&str; 7] =
 
 /// The values of a key, by JSON pointer.
 pub(super) type Key = BTreeMap<String, Json>;
+
+/// Whether two objects with equal keys are the same object.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Certainty {
+    /// The provider or its data file names the key.
+    Certain,
+    /// The key is guessed from the names of the type's arguments.
+    Likely,
+}
+
+/// The values that a new object shares with any existing object that its create may overwrite.
+pub(super) struct LooseKey {
+    pub(super) values: Key,
+    /// Whether a part is left out because it is known only after the apply.
+    pub(super) is_partial: bool,
+}
+
+impl LooseKey {
+    /// The key, if it has all of an object's identifying arguments and not only its name.
+    pub(super) fn into_whole(self) -> Option<Key> {
+        let has_name = NAMES.iter().any(|name| self.values.contains_key(&pointer(name)));
+        (!self.is_partial && !has_name).then_some(self.values)
+    }
+}
 
 /// Adds the keys to the inputs that planning has recorded.
 pub(crate) fn record_object_keys(context: &EvalContext, plan: &Plan) {
@@ -69,6 +95,14 @@ pub(super) fn key_of(
     change: &ResourceInstanceChange,
     object: &Value,
 ) -> Option<Key> {
+    key_with_certainty(context, change, object).map(|(key, _)| key)
+}
+
+pub(super) fn key_with_certainty(
+    context: &EvalContext,
+    change: &ResourceInstanceChange,
+    object: &Value,
+) -> Option<(Key, Certainty)> {
     let resource = &change.address.resource;
     let provider = &change.provider.provider;
     if object.is_null() || resource.mode != ResourceMode::Managed || !has_remote_effects(provider) {
@@ -76,7 +110,7 @@ pub(super) fn key_of(
     }
     let schemas = context.pool.schema(provider)?;
     let block = context.configuration.resource(&change.address.config())?;
-    let paths = key_paths(&resource.ty, schemas.resources.get(&resource.ty)?, object)?;
+    let (paths, certainty) = key_paths(&resource.ty, schemas.resources.get(&resource.ty)?, object)?;
     let mut key = Key::new();
     for path in paths.into_iter().chain(PLANNED_PLACES) {
         let Some(value) = value_at(object, path) else { continue };
@@ -84,6 +118,59 @@ pub(super) fn key_of(
             key.insert(pointer(path), to_json(&value)?);
         } else if block.config.attribute(path).is_some() {
             return None;
+        }
+    }
+    Some((key, certainty))
+}
+
+/// The loose key of the object that a change creates. It needs no provider, so every graph of the
+/// plan gets the same one. `None` if the type has no key, or the service chooses it.
+pub(super) fn loose_key(
+    configuration: &Configuration,
+    plan: &Plan,
+    change: &ResourceInstanceChange,
+) -> Option<LooseKey> {
+    let ty = &change.address.resource.ty;
+    let provider = &change.provider.provider;
+    if !has_remote_effects(provider) {
+        return None;
+    }
+    let schema = plan.schemas.get(provider, ResourceMode::Managed, ty)?;
+    let block = configuration.resource(&change.address.config())?;
+    let value = |path: &str| value_at(&change.after, path);
+    let is_unknown = |path: &str| value(path).is_some_and(|value| !value.is_wholly_known());
+    let is_generated = |path: &str| {
+        is_unknown(path) && !path.contains('.') && block.config.attribute(path).is_none()
+    };
+    let is_set =
+        |path: &str| value(path).is_some_and(|value| !value.is_null()) && !is_generated(path);
+
+    let facts = ProviderFacts::for_type(ty);
+    let paths = match lookup_paths(facts, ty, &is_set).or_else(|| object_key_paths(facts, &is_set))
+    {
+        Some(paths) => paths,
+        None => {
+            let arguments = string_arguments(&schema.block);
+            let paths = match NAMES.into_iter().find(|name| arguments.contains_key(name)) {
+                Some(name) => vec![name],
+                None => {
+                    let public = arguments.iter().filter(|(_, argument)| !argument.sensitive);
+                    public.map(|(name, _)| *name).filter(|name| !CONTENTS.contains(name)).collect()
+                }
+            };
+            let is_chosen = |path: &&str| is_generated(path) && !PLANNED_PLACES.contains(path);
+            if paths.iter().any(is_chosen) || !paths.iter().any(|path| is_set(path)) {
+                return None;
+            }
+            paths
+        }
+    };
+    let mut key = LooseKey { values: Key::new(), is_partial: false };
+    for path in paths.into_iter().chain(PLANNED_PLACES) {
+        if is_unknown(path) {
+            key.is_partial |= !is_generated(path);
+        } else if let Some(value) = value(path) {
+            key.values.insert(pointer(path), to_json(&value)?);
         }
     }
     Some(key)
@@ -106,33 +193,22 @@ fn to_json(value: &Value) -> Option<Json> {
 
 /// The attributes that form an object's key. If the type has no known key, objects count as the
 /// same if they agree in a name and in all other string arguments except secrets and contents.
-fn key_paths<'a>(ty: &str, schema: &'a TypedSchema, object: &Value) -> Option<Vec<&'a str>> {
+fn key_paths<'a>(
+    ty: &str,
+    schema: &'a TypedSchema,
+    object: &Value,
+) -> Option<(Vec<&'a str>, Certainty)> {
     let is_set = |path: &str| {
         value_at(object, path).is_some_and(|value| value.is_wholly_known() && !value.is_null())
     };
     let facts = ProviderFacts::for_type(ty);
-    if let Some(names) = lookup_paths(facts, ty, &is_set) {
-        return Some(names);
+    let known = lookup_paths(facts, ty, &is_set)
+        .or_else(|| identity_paths(schema, &is_set))
+        .or_else(|| object_key_paths(facts, &is_set));
+    if let Some(paths) = known {
+        return Some((paths, Certainty::Certain));
     }
-    if let Some(identity) = schema.identity() {
-        let mut required = identity
-            .attributes
-            .iter()
-            .filter(|(_, attribute)| attribute.required_for_import)
-            .peekable();
-        if required.peek().is_some() && required.all(|(name, _)| is_set(name)) {
-            return Some(identity.attributes.keys().map(|name| &**name).collect());
-        }
-    }
-    if facts.object_key.first().is_some_and(|name| is_set(name)) {
-        return Some(facts.object_key.iter().map(String::as_str).collect());
-    }
-    let arguments = schema.block.attributes.iter().filter(|(name, attribute)| {
-        (attribute.required || attribute.optional)
-            && attribute.implied_type() == Type::String
-            && &***name != "id"
-    });
-    let mut arguments = Vec::from_iter(arguments.map(|(name, _)| &**name));
+    let mut arguments = Vec::from_iter(string_arguments(&schema.block).into_keys());
     let name = NAMES.into_iter().find(|name| arguments.contains(name))?;
     // The digest outlives the object and a purge of its history, and would confirm a guess.
     let marked = mark_by_schema(schema, object);
@@ -141,7 +217,34 @@ fn key_paths<'a>(ty: &str, schema: &'a TypedSchema, object: &Value) -> Option<Ve
     arguments.retain(|argument| {
         *argument == name || is_public(argument) && !CONTENTS.contains(argument)
     });
-    is_set(name).then_some(arguments)
+    is_set(name).then_some((arguments, Certainty::Likely))
+}
+
+fn string_arguments(block: &Block) -> BTreeMap<&str, &Attribute> {
+    let arguments = block.attributes.iter().filter(|(name, attribute)| {
+        (attribute.required || attribute.optional)
+            && attribute.implied_type() == Type::String
+            && &***name != "id"
+    });
+    arguments.map(|(name, attribute)| (&**name, attribute)).collect()
+}
+
+fn identity_paths<'a>(
+    schema: &'a TypedSchema,
+    is_set: &dyn Fn(&str) -> bool,
+) -> Option<Vec<&'a str>> {
+    let attributes = &schema.identity()?.attributes;
+    let mut required =
+        attributes.iter().filter(|(_, attribute)| attribute.required_for_import).peekable();
+    let is_usable = required.peek().is_some() && required.all(|(name, _)| is_set(name));
+    is_usable.then(|| attributes.keys().map(|name| &**name).collect())
+}
+
+fn object_key_paths<'a>(
+    facts: &'a ProviderFacts,
+    is_set: &dyn Fn(&str) -> bool,
+) -> Option<Vec<&'a str>> {
+    is_set(facts.object_key.first()?).then(|| facts.object_key.iter().map(String::as_str).collect())
 }
 
 /// The attributes in a type's lookup key. `None` if it has no rule, or too few of them are set.

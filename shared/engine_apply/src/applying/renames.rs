@@ -1,103 +1,216 @@
-//! Warns if a plan deletes an object under one address and creates it under another. Many creates
-//! overwrite an existing object, which the delete then removes.
+//! Reports the objects that a plan deletes under one address and creates under another. The plan is
+//! refused if a `moved` block would certainly keep the object, or if its delete cannot go first.
 
-use super::object_keys::{key_at, key_of};
+use super::graph::placeholder_key;
+use super::object_keys::{Certainty, key_at, key_with_certainty, loose_key};
 use engine_evaluate::evaluation::EvalContext;
+use engine_evaluate::graph::Graph;
+use engine_evaluate::graph::vertex::Vertex;
 use engine_model::plan::Plan;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::saved_plan::inputs::ObjectKeys;
 use language::diagnostics::Diagnostic;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use values::address::{ProviderConfigAddress, ResourceInstance, ResourceMode};
+use values::remedy::PLUMB;
 
-/// How many pairs of addresses a warning lists.
+const SUMMARY: &str = "An object is deleted and created under another address";
+
+/// How many pairs of addresses a warning lists. An error lists all, so that one edit ends it.
 const MAX_LISTED: usize = 20;
 
-/// The deletion of an object, and the change that creates one with the same key.
-struct Rename<'a> {
-    from: &'a ResourceInstanceChange,
-    to: &'a ResourceInstanceChange,
-}
+/// The address of a recorded object, and that of a create with the same key.
+type Pair<'a> = (&'a ResourceInstance, &'a ResourceInstance);
 
-impl Rename<'_> {
-    /// A `moved` block needs a source that is no longer declared, and a target without a record.
-    fn can_be_moved(&self) -> bool {
-        (self.from.action, self.to.action) == (Action::Delete, Action::Create)
-    }
-}
+/// The creates of one type and provider, by the attributes of their keys and the keys' digests. A
+/// key leaves out the attributes that only its create will compute.
+type Creates<'a> = BTreeMap<Vec<String>, BTreeMap<String, (&'a ResourceInstanceChange, Certainty)>>;
 
-pub(crate) fn warn_of_renames(context: &EvalContext, plan: &Plan) -> Vec<Diagnostic> {
-    let (movable, shifted): (Vec<_>, Vec<_>) =
-        renames(context, plan).into_iter().partition(Rename::can_be_moved);
-    let mut warnings = Vec::new();
-    if !movable.is_empty() {
-        let blocks = listed(&movable, |Rename { from, to }| {
-            let source = &from.address;
-            format!("\n\n  moved {{\n    from = {source}\n    to   = {}\n  }}", to.address)
-        });
-        warnings.push(warning(&format!("If it was only renamed, add to the root module:{blocks}")));
+/// `graph` is a rehearsal of the plan's apply.
+pub(super) fn check(context: &EvalContext, plan: &Plan, graph: &Graph<Vertex>) -> Vec<Diagnostic> {
+    let mut creates = creates_by_key(context, plan);
+    let mut refused_moves = Vec::new();
+    let mut refused_shifts = Vec::new();
+    let mut moves = Vec::new();
+    let mut shifts = Vec::new();
+    for from in plan.effective_changes().filter(|change| change.deposed.is_none()) {
+        let Some((to, certainty)) = take_successor(&mut creates, from) else { continue };
+        let can_move = from.action == Action::Delete && has_no_record(plan, to);
+        let list = match (can_move, is_deleted_first(graph, from, to)) {
+            (true, true) if certainty == Certainty::Likely => &mut moves,
+            (true, _) => &mut refused_moves,
+            (false, true) => &mut shifts,
+            (false, false) => &mut refused_shifts,
+        };
+        list.push((&from.address, &to.address));
     }
-    if !shifted.is_empty() {
-        let pairs = listed(&shifted, |Rename { from, to }| {
-            format!("\n  - {} becomes {}", from.address, to.address)
-        });
+
+    let mut diagnostics = Vec::new();
+    if !refused_moves.is_empty() {
+        diagnostics.push(refuse_moves(&refused_moves));
+    }
+    if !refused_shifts.is_empty() {
+        diagnostics.push(Diagnostic::error(
+            SUMMARY,
+            format!(
+                "The new object has the same name or key as the deleted one, and \
+                 `create_before_destroy` keeps the delete from going first. The create would fail, \
+                 or overwrite the object that the delete then removes:{}\n\nTo keep the objects, \
+                 leave each at its address, or give them new addresses with `moved` blocks, as when \
+                 a `count` becomes a `for_each`. To replace them, remove them and add them again in \
+                 two applies.",
+                listed(&refused_shifts, usize::MAX, shift)
+            ),
+        ));
+    }
+    if !moves.is_empty() {
+        let blocks = listed(&moves, MAX_LISTED, moved_block);
+        diagnostics
+            .push(warning(&format!("If it was only renamed, add to the root module:{blocks}")));
+    }
+    if !shifts.is_empty() {
         let advice = "To keep the objects, leave each at its address, or give them new addresses \
                       with `moved` blocks, as when a `count` becomes a `for_each`:";
-        warnings.push(warning(&format!("{advice}{pairs}")));
+        diagnostics.push(warning(&format!("{advice}{}", listed(&shifts, MAX_LISTED, shift))));
     }
-    warnings
+    diagnostics
 }
 
-fn warning(advice: &str) -> Diagnostic {
-    Diagnostic::warning(
-        "An object is deleted and created under another address",
+/// Refuses a targeted plan that creates the object of a removed block. Both instances would have
+/// it, and the next whole plan would delete it.
+pub(super) fn check_untargeted(context: &EvalContext, plan: &Plan) -> Option<Diagnostic> {
+    if !plan.targeted {
+        return None;
+    }
+    let creates = creates_by_key(context, plan);
+    let planned = BTreeSet::from_iter(plan.changes.resources.iter().map(|change| &change.address));
+    let mut pairs = Vec::new();
+    for (address, instance) in &plan.prior.instances {
+        let is_left_out = address.resource.mode == ResourceMode::Managed
+            && !planned.contains(address)
+            && context.configuration.resource(&address.config()).is_none();
+        if !is_left_out {
+            continue;
+        }
+        let Some(object) = &instance.current else { continue };
+        let of_type = creates.get(&(&*address.resource.ty, &object.provider));
+        for (attributes, by_key) in of_type.into_iter().flatten() {
+            let keys = ObjectKeys {
+                provider: object.provider.to_string(),
+                attributes: attributes.clone(),
+                instances: BTreeMap::new(),
+            };
+            if let Some(digest) = keys.digest(object)
+                && let Some((to, Certainty::Certain)) = by_key.get(&digest)
+                && has_no_record(plan, to)
+            {
+                pairs.push((address, &to.address));
+            }
+        }
+    }
+    (!pairs.is_empty()).then(|| refuse_moves(&pairs))
+}
+
+/// The creates that give an instance another key than it had, by type and provider.
+fn creates_by_key<'a>(
+    context: &EvalContext,
+    plan: &'a Plan,
+) -> BTreeMap<(&'a str, &'a ProviderConfigAddress), Creates<'a>> {
+    let mut creates = BTreeMap::<_, Creates<'a>>::new();
+    for change in plan.effective_changes().filter(|change| change.action.creates()) {
+        let key = key_with_certainty(context, change, &change.after).or_else(|| {
+            let key = loose_key(&context.configuration, plan, change)?.into_whole()?;
+            Some((key, Certainty::Likely))
+        });
+        let Some((key, certainty)) = key else { continue };
+        let attributes = Vec::from_iter(key.into_keys());
+        if let Some(digest) = key_at(&change.after, &attributes)
+            && key_at(&change.before, &attributes).as_ref() != Some(&digest)
+        {
+            let of_type = creates.entry((&*change.address.resource.ty, &change.provider));
+            of_type.or_default().entry(attributes).or_default().insert(digest, (change, certainty));
+        }
+    }
+    creates
+}
+
+/// Removes and returns the create that has the key which a change gives up by a deletion.
+fn take_successor<'a>(
+    creates: &mut BTreeMap<(&'a str, &'a ProviderConfigAddress), Creates<'a>>,
+    from: &'a ResourceInstanceChange,
+) -> Option<(&'a ResourceInstanceChange, Certainty)> {
+    if from.action != Action::Delete && !from.action.is_replace() {
+        return None;
+    }
+    let of_type = creates.get_mut(&(&*from.address.resource.ty, &from.provider))?;
+    for (attributes, by_key) in of_type {
+        if let Some(digest) = key_at(&from.before, attributes)
+            && key_at(&from.after, attributes).as_ref() != Some(&digest)
+            && let Some(successor) = by_key.remove(&digest)
+        {
+            return Some(successor);
+        }
+    }
+    None
+}
+
+/// A `moved` block needs a target without a record, even one whose object has vanished.
+fn has_no_record(plan: &Plan, to: &ResourceInstanceChange) -> bool {
+    !plan.prior.instances.contains_key(&to.address)
+}
+
+fn is_deleted_first(
+    graph: &Graph<Vertex>,
+    from: &ResourceInstanceChange,
+    to: &ResourceInstanceChange,
+) -> bool {
+    // An apply with targets may skip the create.
+    let Some(create) = graph.id(&Vertex::Change(to.address.clone())) else { return true };
+    let object = (from.action == Action::CreateThenDelete).then(placeholder_key);
+    let Some(deletion) = graph.id(&Vertex::Destroy(from.address.clone(), object)) else {
+        return false;
+    };
+    graph.dependencies(create).any(|on| {
+        on == deletion
+            || matches!(graph.vertex(on), Vertex::Join(_)) && graph.is_connected(on, deletion)
+    })
+}
+
+fn refuse_moves(pairs: &[Pair<'_>]) -> Diagnostic {
+    Diagnostic::error(
+        SUMMARY,
         format!(
-            "The new object has the same name or key as the deleted one. Its create may fail, or \
-             overwrite the old object, which the delete then removes. {advice}"
+            "The new object has the same name or key as a recorded one that is no longer declared. \
+             To keep the object, add to the root module:{}\n\nIf you cannot edit this commit, as in \
+             a rollback, run `{PLUMB} state mv FROM TO` instead. To replace the object on purpose, \
+             move it, and plan with -replace=TO.",
+            listed(pairs, usize::MAX, moved_block)
         ),
     )
 }
 
-fn listed(renames: &[Rename<'_>], describe: impl Fn(&Rename<'_>) -> String) -> String {
-    let mut text: String = renames.iter().take(MAX_LISTED).map(describe).collect();
-    if renames.len() > MAX_LISTED {
-        text += &format!("\n\nThere are {} more.", renames.len() - MAX_LISTED);
-    }
-    text
+fn warning(advice: &str) -> Diagnostic {
+    Diagnostic::warning(
+        SUMMARY,
+        format!(
+            "The new object has the same name or key as the deleted one, so the delete goes first. \
+             {advice}"
+        ),
+    )
 }
 
-fn renames<'a>(context: &EvalContext, plan: &'a Plan) -> Vec<Rename<'a>> {
-    let current = || plan.effective_changes().filter(|change| change.deposed.is_none());
-    let deletions = Vec::from_iter(
-        current().filter(|change| change.action == Action::Delete || change.action.is_replace()),
-    );
-    if deletions.is_empty() {
-        return Vec::new();
-    }
-    // A new object's key leaves out the attributes that only its create will compute, so a deleted
-    // object is compared in the same attributes.
-    let mut creates = BTreeMap::<_, BTreeMap<Vec<String>, BTreeMap<String, _>>>::new();
-    for change in current().filter(|change| change.action.creates()) {
-        let Some(key) = key_of(context, change, &change.after) else { continue };
-        let of_type = creates.entry((&change.address.resource.ty, &change.provider)).or_default();
-        let attributes = Vec::from_iter(key.into_keys());
-        if let Some(digest) = key_at(&change.after, &attributes) {
-            of_type.entry(attributes).or_default().insert(digest, change);
-        }
-    }
+fn moved_block((from, to): &Pair<'_>) -> String {
+    format!("\n\n  moved {{\n    from = {from}\n    to   = {to}\n  }}")
+}
 
-    let mut renames = Vec::new();
-    for from in deletions {
-        let Some(of_type) = creates.get_mut(&(&from.address.resource.ty, &from.provider)) else {
-            continue;
-        };
-        for (attributes, by_key) in of_type {
-            if let Some(digest) = key_at(&from.before, attributes)
-                && by_key.get(&digest).is_some_and(|to| to.address != from.address)
-                && let Some(to) = by_key.remove(&digest)
-            {
-                renames.push(Rename { from, to });
-                break;
-            }
-        }
+fn shift((from, to): &Pair<'_>) -> String {
+    format!("\n  - {from} becomes {to}")
+}
+
+fn listed(pairs: &[Pair<'_>], limit: usize, describe: fn(&Pair<'_>) -> String) -> String {
+    let mut text: String = pairs.iter().take(limit).map(describe).collect();
+    if pairs.len() > limit {
+        text += &format!("\n\nThere are {} more.", pairs.len() - limit);
     }
-    renames
+    text
 }

@@ -91,7 +91,6 @@ impl Context {
                 let context = self.planned(configuration, &plan, Operation::Plan, &pool);
                 diagnostics.extend(applying::check_order(&context, &plan, &targets));
                 applying::record_object_keys(&context, &plan);
-                diagnostics.extend(applying::warn_of_renames(&context, &plan));
                 plan.complete &= !diagnostics.has_errors();
             }
             (plan, without_repetitions(diagnostics))

@@ -19,6 +19,7 @@ mod provider_facts;
 mod reads;
 mod refresh_only;
 mod removing;
+mod renames;
 mod replacing;
 mod targeting;
 mod targeting_rules;

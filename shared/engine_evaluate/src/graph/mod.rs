@@ -78,6 +78,11 @@ impl<V: Clone + Eq + Hash> Graph<V> {
         self.dependencies[from.index()].insert(on);
     }
 
+    /// Whether an edge makes `from` wait for `on`.
+    pub fn is_connected(&self, from: VertexId, on: VertexId) -> bool {
+        self.dependencies[from.index()].contains(&on)
+    }
+
     /// Adds these edges, except those that would create a cycle. Earlier edges take priority.
     pub fn connect_where_acyclic(&mut self, edges: &[(VertexId, VertexId)]) {
         self.connect_joins_where_acyclic(edges, |_| false);

@@ -13,6 +13,7 @@
 mod chains;
 mod dependencies;
 mod joins;
+mod namesakes;
 mod parts;
 
 use chains::{Chains, Edges};
@@ -23,6 +24,7 @@ use engine_model::hashing::{HashMap, HashSet};
 use engine_model::plan::{Plan, PlanMode};
 use joins::Joins;
 use language::module::Configuration;
+pub(super) use namesakes::delete_namesakes_first;
 pub(super) use parts::{Part, Work};
 use std::collections::BTreeMap;
 use values::address::ConfigResource;

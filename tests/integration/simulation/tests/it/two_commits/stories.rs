@@ -300,36 +300,3 @@ async fn only_a_successful_update_ends_a_use() {
         assert_eq!(estate.apply(&replacement).await.len(), usize::from(fails));
     }
 }
-
-/// The warnings of a plan of `next`, once `applied` has been applied.
-async fn warnings(applied: &str, next: &str) -> String {
-    let estate = MemoryEstate::new(Dice::new(0));
-    assert_eq!(estate.apply(&estate.plan(&files(applied)).await).await, []);
-    estate.plan_commit(&files(next), None).await.1
-}
-
-#[tokio::test]
-async fn a_rename_without_moved_warns() {
-    let named = |label: &str, name: &str| {
-        block(&format!("resource NAMED {label}"), &[&format!("name = {name:?}")])
-    };
-    let warning = warnings(&named("old", "a"), &named("new", "a")).await;
-    let moved = "from = aws_ecs_cluster.old\\n    to   = aws_ecs_cluster.new";
-    assert!(warning.contains(moved), "{warning}");
-
-    let advised = named("new", "a") + &block("moved", &["from = NAMED.old", "to = NAMED.new"]);
-    for harmless in [advised, named("new", "b"), named("old", "b")] {
-        let warning = warnings(&named("old", "a"), &harmless).await;
-        assert!(!warning.contains("another address"), "{warning}");
-    }
-}
-
-#[tokio::test]
-async fn a_shifted_count_warns() {
-    let list = |names: &[&str]| {
-        let name = format!("name = {names:?}[count.index]");
-        block("resource NAMED x", &[&format!("count = {}", names.len()), &name])
-    };
-    let warning = warnings(&list(&["a", "b"]), &list(&["b"])).await;
-    assert!(warning.contains("x[1] becomes aws_ecs_cluster.x[0]"), "{warning}");
-}
