@@ -16,6 +16,8 @@ MAIN_TABLE = "main route table"
 SIDE_EFFECTS = {MAIN_TABLE, "default group", "default acl"}
 # The attribute that only the create of such an object returns.
 SECRETS = {"access key": "secret", "login profile": "password", "mfa device": "base_32_string_seed"}
+# A create of these kinds adds the latest revision of something, so a kill may leave one to spare.
+REVISIONS = {"secret version", "task definition"}
 SESSION_LOCK = threading.Lock()  # A boto3 session is not thread-safe.
 
 
@@ -172,6 +174,19 @@ def list_apis(apis: Any) -> Iterator[RemoteObject]:
             yield remote("api route", route["RouteId"], route, import_id=f"{api['ApiId']}/{route['RouteId']}")
 
 
+def list_secrets(secrets: Any) -> Iterator[RemoteObject]:
+    for secret in secrets.list_secrets()["SecretList"]:
+        arn = secret["ARN"]
+        for version in secrets.list_secret_version_ids(SecretId=arn, IncludeDeprecated=True)["Versions"]:
+            value = secrets.get_secret_value(SecretId=arn, VersionId=version["VersionId"])["SecretString"]
+            yield remote("secret version", f"{arn}|{version['VersionId']}", {"value": value})
+
+
+def list_ecs(ecs: Any) -> Iterator[RemoteObject]:
+    for arn in ecs.list_task_definitions()["taskDefinitionArns"]:
+        yield remote("task definition", arn, {})
+
+
 def list_sqs(sqs: Any) -> Iterator[RemoteObject]:
     for url in sqs.list_queues().get("QueueUrls", []):
         yield remote("queue", url, {})
@@ -231,12 +246,14 @@ def list_elbv2(elbv2: Any) -> Iterator[RemoteObject]:
 LISTINGS = {
     "apigatewayv2": list_apis,
     "ec2": list_ec2,
+    "ecs": list_ecs,
     "elbv2": list_elbv2,
     "events": list_events,
     "iam": list_iam,
     "kms": list_kms,
     "lambda": list_lambda,
     "route53": list_route53,
+    "secretsmanager": list_secrets,
     "sns": list_sns,
     "sqs": list_sqs,
 }

@@ -16,6 +16,14 @@ OUR_PREFIX = "app-gen-"
 TAGS = 'tags = { Name = "app", Team = "ours" }'
 EVENT_RULE = 'event_pattern = jsonencode({ source = ["app"] })'
 ENDPOINT = '"arn:aws:sqs:us-east-1:123456789012:queue-0"'
+# The message names the action and the object that it ran for.
+ACTION = string.Template("""action "aws_sns_publish" "$name" {
+  config {
+    topic_arn = "$topic"
+    message   = "$name for $${$object}"
+  }
+}
+""")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -80,6 +88,12 @@ UNITS = {
     "bus": Unit("aws_cloudwatch_event_bus", "bus", makers.bus, None),
     "queue": Unit("aws_sqs_queue", "queue", makers.queue, None),
     "vpn_gateway": Unit("aws_vpn_gateway", "vpn gateway", makers.vpn_gateway, None),
+    "secret": Unit("aws_secretsmanager_secret", "secret", makers.secret, None),
+    # Types whose create adds a revision
+    "secret_version": Unit("aws_secretsmanager_secret_version", "secret version", makers.secret_version,
+                           'secret_id = $secret; secret_string = "ours"'),
+    "task_definition": Unit("aws_ecs_task_definition", "task definition", makers.task_definition,
+                            'family = "app"; container_definitions = jsonencode([{ name = "app", image = "app", memory = 128 }])', reference="arn"),
     # Types that their other arguments identify
     "api_route": Unit("aws_apigatewayv2_route", "api route", makers.api_route, 'api_id = $api; route_key = "GET /v0"'),
     # moto shares the tags of rules that have the same name on different buses.
@@ -152,10 +166,12 @@ class Configuration:
         self.chance = chance
         self.only = only
         self.platform = Owner(Order(account, "platform", {"Team": "platform"}, "platform-"))
+        self.announcer = Owner(Order(account, "announcements", {"Team": "platform"}, "announcements-"))
         self.older = Owner(Order(account, "older", chance.choice([OUR_TAGS, {}, {"Name": "app", "Team": "older"}]), OUR_PREFIX))
         other_prefix = chance.choice(["billing-", f"{OUR_PREFIX}worker-"])
         self.other = Owner(Order(account, "billing", {"Name": "billing", "Team": "billing"}, other_prefix))
         self.blocks: dict[str, str] = {}
+        self.actions: dict[str, list[str]] = {}  # The names of the actions that follow a create, by its address.
         size = chance.randint(5, 6)
         for name in [only] if only else chance.sample(DRAWN, len(DRAWN)):
             if len(self.blocks) < size and name not in self.blocks and name not in self.platform.made:
@@ -169,10 +185,19 @@ class Configuration:
         values["tcp"] = json.dumps(self.chance.choice(["tcp", "TCP", "6"]))
         values["description"] = self.chance.choice(['description = "app"', ""])
         body = string.Template(unit.arguments).substitute(values, tags=tags, trust=json.dumps(makers.TRUST), document=json.dumps(makers.POLICY))
-        if name != "subscription" and self.chance.random() < 0.15:
-            body += "; lifecycle { ignore_changes = all }"
+        lifecycle = ["ignore_changes = all"] if name != "subscription" and self.chance.random() < 0.15 else []
+        address = f"{unit.type}.{name}"
+        actions = [f"{name}_{number}" for number in range(self.chance.choice([0, 1, 1, 2]))]
+        if actions:
+            self.actions[address] = actions
+            listed = ", ".join(f"action.aws_sns_publish.{action}" for action in actions)
+            lifecycle += ["action_trigger {", "events = [after_create]", f"actions = [{listed}]", "}"]
+        if lifecycle:
+            body += "; ".join(["", "lifecycle {", *lifecycle, "}"])
         lines = "".join(f"  {line}\n" for line in body.split("; ") if line)
         self.blocks[name] = f'resource "{unit.type}" "{name}" {{\n{lines}}}\n'
+        for action in actions:
+            self.blocks[name] += ACTION.substitute(name=action, topic=self.announcer.make("topic"), object=f"{address}.{unit.reference}")
 
     def refer_to(self, name: str) -> str:
         unit = UNITS[name]

@@ -274,3 +274,16 @@ def api(order: Order) -> str:
 
 def api_route(order: Order) -> None:
     order.account.client("apigatewayv2").create_route(ApiId=order.parents["api"], RouteKey=f"GET /v{order.variant}")
+
+
+def secret(order: Order) -> str:
+    return order.account.client("secretsmanager").create_secret(Name=order.name())["ARN"]
+
+
+def secret_version(order: Order) -> None:
+    order.account.client("secretsmanager").put_secret_value(SecretId=order.parents["secret"], SecretString=order.name())
+
+
+def task_definition(order: Order) -> None:
+    containers = [{"name": "app", "image": order.name(), "memory": 128}]
+    order.account.client("ecs").register_task_definition(family=order.name(), containerDefinitions=containers)

@@ -6,7 +6,7 @@ import re
 import signal
 import time
 
-from account import MAIN_TABLE, SECRETS, SIDE_EFFECTS, Account, RemoteObject
+from account import MAIN_TABLE, REVISIONS, SECRETS, SIDE_EFFECTS, Account, RemoteObject
 from advice import Advice, read_advice
 from catalogue import Configuration
 from estate import flat
@@ -21,6 +21,7 @@ SUBSCRIPTION = "aws_sns_topic_subscription.subscription"
 GENERATED = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-9a-f]{6,}|^AKIA\w+|^[a-z]{8}$")
 # The provider makes up such an ID from the time, so no import can give it back.
 MADE_UP = re.compile(r"-\d{18}[0-9a-f]{8}$")
+DOUBTED_ACTION = re.compile(r"An action is in doubt.*?action\.aws_sns_publish\.(\w+) \(after_create")
 
 
 class StuckError(Exception):
@@ -42,6 +43,7 @@ class Trial:
         self.faults: dict[str, str] = {}  # The first example of each kind.
         self.notes: list[str] = []
         self.decisions: list[str] = []  # What a person had to do.
+        self.doubted_actions: set[str] = set()
         self.moment = ""
         self.identified = {address for address, unit in self.units.items() if unit.is_identified}
 
@@ -63,6 +65,7 @@ class Trial:
             self.identified.add("aws_internet_gateway.gateway")
         unrecorded = self.units.keys() - self.records().keys()
         interrupted = [address for address in unrecorded if any(map(self.units[address].describes, made))]
+        interrupted = [address for address in interrupted if self.units[address].kind not in REVISIONS]
         if self.chance.random() < 0.3:
             self.edit_tags(made)
         if SUBSCRIPTION in self.units and self.chance.random() < 0.5:
@@ -80,6 +83,7 @@ class Trial:
         self.check_foreign_objects()
         self.check_our_objects()
         recovered = self.records()
+        self.check_actions(recovered)
         self.destroy()
         if interrupted and not self.faults:
             self.compare_ids({address: recovered[address]["id"] for address in interrupted})
@@ -113,7 +117,7 @@ class Trial:
             except Exception as error:  # noqa: BLE001 - This runs in the gateway's thread, and is raised below.
                 errors.append(error)
 
-        changes = sum(unit.changes for unit in self.units.values())
+        changes = sum(unit.changes for unit in self.units.values()) + sum(map(len, self.configuration.actions.values()))
         kill = Kill(self.chance.randint(1, changes), self.chance.random() < 0.6, act_as_other_estate)
         parallelism = self.chance.choice([1, 2, 4, 10])
         status, output = self.workspace.run("apply", f"-parallelism={parallelism}", target, kill=kill)
@@ -127,6 +131,7 @@ class Trial:
         for _ in range(APPLIES):
             status, output = self.workspace.run("apply", target)
             target = "-auto-approve"
+            self.doubted_actions.update(DOUBTED_ACTION.findall(flat(output)))
             if "panicked" in output:
                 self.fault("panic", last_error(output))
             if status == 0:
@@ -237,13 +242,26 @@ class Trial:
         ours = self.our_objects()
         for address, unit in self.units.items():
             made = [found.id for found in ours if unit.describes(found)]
-            if len(made) > 1:
+            if len(made) > (2 if unit.kind in REVISIONS else 1):
                 self.fault("an object is doubled", f"{address}: {made}")
             elif not made:
                 self.fault("an object is missing", address)
         # The provider revokes this rule in the second request of a group's create, and no plan shows it.
         if any(found.kind == "default egress" for found in ours):
             self.notes.append("a security group keeps AWS's default egress rule")
+
+    def check_actions(self, records: dict[str, dict]) -> None:
+        """Each action has run once for the recorded object, unless the user was told to check it."""
+        for address, actions in self.configuration.actions.items():
+            for action in actions:
+                message = f"{action} for {records[address][self.units[address].reference]}"
+                times = self.workspace.gateway.published[message]
+                if times > 1:
+                    self.fault("an action runs twice", message)
+                elif times == 0 and action not in self.doubted_actions:
+                    self.fault("an action never runs", message)
+        if self.doubted_actions:
+            self.notes.append("an action was interrupted, and is in doubt")
 
     def destroy(self) -> None:
         # With someone else's object in the state, the provider may retry a refused delete for many minutes.
@@ -252,6 +270,6 @@ class Trial:
         status, output = self.workspace.run("destroy", "-auto-approve", "-refresh=false")
         if status != 0:
             self.fault("destroy fails", last_error(output))
-        elif left := self.our_objects():
+        elif left := [found for found in self.our_objects() if found.kind not in REVISIONS]:
             self.fault("an object is lost", ", ".join(map(str, left)))
         self.check_foreign_objects()

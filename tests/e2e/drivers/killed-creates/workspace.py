@@ -1,5 +1,6 @@
 """A working directory whose provider reaches one account, through a gateway that can kill the apply."""
 
+import collections
 import contextlib
 import dataclasses
 import os
@@ -10,6 +11,7 @@ import subprocess
 import threading
 import time
 import types
+import urllib.parse
 from collections.abc import Callable
 from email.message import Message
 from http.client import HTTPResponse
@@ -75,11 +77,14 @@ class KillingGateway(Gateway):
         self.lock = threading.Lock()
         self.kill: Kill | None = None
         self.requests: list[str] = []  # The changes and retries that moto has got since the last command.
+        self.published: collections.Counter[str] = collections.Counter()  # The messages of actions that moto has accepted.
 
     def ask_moto(self, method: str, path: str, headers: dict[str, str], body: bytes) -> tuple[HTTPResponse, bytes]:
         response, content = super().ask_moto(method, path, headers, body)
         name = action(method, path, headers, body)
         attempt = headers.get("Amz-Sdk-Request", "")
+        if name == "Publish" and response.status == 200 and attempt.startswith("attempt=1;"):
+            self.published.update(urllib.parse.parse_qs(body.decode())["Message"])
         if not name.startswith(READS) or not attempt.startswith("attempt=1;"):
             self.requests.append(f"# {name}: {response.status} (call {headers.get(CALL_ID)}, {attempt})\n")
         return response, content
