@@ -52,6 +52,9 @@ pub struct ProviderFacts {
     pub object_key: Vec<String>,
     /// By type, the paths that hold the IDs of objects which its create makes as a side effect.
     pub side_effects: BTreeMap<String, Vec<String>>,
+    /// The types whose create only adds the latest revision of something, so that a spare one is
+    /// harmless.
+    pub revisions: Vec<String>,
     /// The types whose computed secrets can be read back, and are often empty.
     pub optional_secrets: Vec<String>,
     /// By type, the secrets that only a create returns, and that its schema does not mark.

@@ -45,7 +45,7 @@ def mentions(facts: Json) -> Iterator[Mention]:
         yield Mention([ty], paths)
     for ty, paths in [*rest.pop("side_effects", {}).items(), *rest.pop("unmarked_secrets", {}).items()]:
         yield Mention([ty], paths)
-    yield Mention(rest.pop("optional_secrets", []), [])
+    yield Mention(rest.pop("optional_secrets", []) + rest.pop("revisions", []), [])
     for ty, row in rest.pop("computed_fields", {}).items():
         yield Mention([ty], [row["argument"], row["configured"], row["result"]])
     for row in rest.pop("parents", {}).values():

@@ -90,6 +90,10 @@ impl Settling<'_> {
     /// Looks for the object of a create whose request cannot arrive any more, and decides what to
     /// do with it. The caller has checked that the provider does not look in another place.
     pub(super) async fn settle_create(&self, create: &UnansweredCreate<'_>) -> Decision {
+        // Whatever the next plan creates supersedes a revision that this create may have added.
+        if self.adds_revision() && !create.is_proven() {
+            return Decision::NotMade;
+        }
         let is_sent_again =
             create.is_planned && !create.is_proven() && self.is_repeatable(create.claim);
         match self.find_and_judge(create).await {

@@ -89,7 +89,13 @@ impl Settling<'_> {
         ProviderFacts::for_provider(&self.configured.provider).lookup(&self.address.resource.ty)
     }
 
-    /// Whether an unanswered create can be sent again without making a second object.
+    /// Whether a create of this type only adds a revision, which the next one supersedes.
+    pub(super) fn adds_revision(&self) -> bool {
+        let facts = ProviderFacts::for_provider(&self.configured.provider);
+        facts.revisions.iter().any(|ty| *ty == *self.address.resource.ty)
+    }
+
+    /// Whether an unanswered create can be sent again without making a second object that matters.
     pub(super) fn is_repeatable(&self, claim: &Claim) -> bool {
         let is_named = claim.intent().key.is_some();
         claim.token.is_some() || is_named && self.overwrites()
@@ -97,7 +103,7 @@ impl Settling<'_> {
 
     /// Whether a create of this type takes the place of an object with the same arguments.
     fn overwrites(&self) -> bool {
-        self.rule().is_some_and(LookupRule::is_repeatable)
+        self.adds_revision() || self.rule().is_some_and(LookupRule::is_repeatable)
     }
 
     /// Whether two planned objects agree in all arguments of their key. A value that is not known
@@ -137,6 +143,9 @@ impl Settling<'_> {
     /// responding, so that the create must not be announced.
     pub(super) async fn search_for(&self, new: &NewObject<'_>) -> Result<Search, CallFailure> {
         let rule = self.rule();
+        if self.adds_revision() {
+            return Ok(Locator::Repeat(()).into_claim().map_or(Search::Impossible, Search::Key));
+        }
         let locator = match rule {
             Some(rule)
                 if rule.unless.iter().any(|argument| text(new.config, argument).is_some()) =>

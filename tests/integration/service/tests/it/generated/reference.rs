@@ -124,10 +124,14 @@ fn the_lookup_keys_are_generated() {
         );
         table(["Type", "Found by"], rows)
     };
+    let revisions = ProviderFacts::all().flat_map(|(_, facts)| &facts.revisions);
+    let mut revisions = Vec::from_iter(revisions.map(|ty| format!("- `{ty}`\n")));
+    revisions.sort();
     let page = format!(
-        "# Lookup keys\n\n[Adoption](adoption.md) explains how these keys are used.\n\n## Found by name\n{}\n## Sent again\n{}",
+        "# Lookup keys\n\n[Adoption](adoption.md) explains how these keys are used.\n\n## Found by name\n{}\n## Sent again\n{}\n## Revisions\n\n{}",
         section(false),
         section(true),
+        revisions.concat(),
     );
     assert_page("internals/lookup-keys", "shared/engine_model/providers", &page);
 }
