@@ -5,10 +5,12 @@ use crate::context::OperationContext;
 use backends::RunError;
 use engine_model::environment::identifiers::{Principal, RunId};
 use engine_model::plan::options::Variables;
+use engine_model::record_format::body::Candidate;
 use engine_model::source::Source;
 use engine_transaction::estate::{Adopted, Estate};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use values::address::ResourceInstance;
+use values::quote::quoted;
 use values::remedy::PLUMB;
 
 /// Records a stray: a result that a run had to store next to the instance's record. `run` selects
@@ -68,17 +70,35 @@ pub async fn adopt_object(
     let reading = context.estate.read().await?;
     let doubt = reading.records.get(&address).and_then(|facts| facts.doubt.as_ref());
     let is_unprovisioned = doubt.is_some_and(|doubt| doubt.unprovisioned);
+    let candidates = reading.candidates(&address);
     let engine = context.context();
     let (object, mut diagnostics) =
         engine.import_created(&source.configuration, variables, reading.state, &address, &id).await;
-    let adopted = match object {
-        Some(object) => Some(context.estate.adopt_object(&address, &id, &object, principal).await?),
-        None => None,
-    };
-    if adopted.is_some() && is_unprovisioned {
+    let Some(object) = object else { return Ok((None, diagnostics)) };
+    let adopted = context.estate.adopt_object(&address, &id, &object, principal).await?;
+    if is_unprovisioned {
         diagnostics.push(unprovisioned(&address));
     }
-    Ok((adopted, diagnostics))
+    let others = candidates.iter().filter(|candidate| candidate.is_other_than(&id, &object));
+    diagnostics.extend(duplicates(&address, others));
+    Ok((Some(adopted), diagnostics))
+}
+
+/// Names the other objects that the doubt had found, because no later plan does.
+fn duplicates<'c>(
+    address: &ResourceInstance,
+    others: impl Iterator<Item = &'c Candidate>,
+) -> Option<Diagnostic> {
+    let ids = others.filter_map(|candidate| candidate.id.as_deref());
+    let lines: Vec<String> = ids.map(|id| format!("\n  - {}", quoted(id))).collect();
+    if lines.is_empty() {
+        return None;
+    }
+    let detail = format!(
+        "The create of {address} may also have made these objects, for example because its provider repeated a request. This estate does not record them, and no plan will mention them again:\n{}\n\nCheck in the cloud's audit log who created each. Delete those that this create made, and leave the others.",
+        lines.concat()
+    );
+    Some(Diagnostic::warning("Duplicates may remain", detail))
 }
 
 fn unprovisioned(address: &ResourceInstance) -> Diagnostic {

@@ -333,6 +333,19 @@ fn a_create_is_sent_again_if_only_an_older_twin_exists() {
 }
 
 #[test]
+fn adopt_names_the_other_objects_that_the_create_may_have_made() {
+    let estate = killed(TAGS, &[LISTING]);
+    let own = id(&estate);
+    let mut twin = estate.thing("new");
+    twin["id"] = json!("twin");
+    std::fs::write(estate.world().file("test_thing", "twin"), twin.to_string()).unwrap();
+    estate.run_with(TAKE_OVER, &[LISTING]).assert_failed(&[&own, "twin"]);
+    let printed = estate.run_with(&["adopt", "test_thing.a", &own], &[LISTING]).flat();
+    assert!(printed.contains("Duplicates may remain"), "{printed}");
+    assert!(printed.contains("again: - \"twin\" Check"), "{printed}");
+}
+
+#[test]
 fn an_object_whose_secret_is_lost_is_to_be_deleted() {
     for finding in [IDENTITY, LISTING] {
         let environment = [finding, ("TEST_PROVIDER_ISSUES_KEYS", "1")];

@@ -1,6 +1,7 @@
 //! The objects that a create in doubt may have made.
 
 use crate::environment::identifiers::PlanId;
+use crate::object::StoredObject;
 use crate::state::State;
 use crate::state::recorded_objects::{ObjectId, RecordedObjects};
 use serde::{Deserialize, Serialize};
@@ -69,6 +70,13 @@ impl Candidate {
     /// The object that may exist in a place where the apply could not look.
     pub fn unchecked(reason: String) -> Candidate {
         Candidate { id: None, reason, basis: Basis::Unchecked, object: None, caution: None }
+    }
+
+    /// Whether it differs from an object that was imported with `id`.
+    pub fn is_other_than(&self, id: &str, object: &StoredObject) -> bool {
+        let imported = ObjectId::from_stored(object);
+        self.id.as_deref() != Some(id)
+            && self.object.as_ref().is_none_or(|own| !own.may_be(&imported))
     }
 
     /// Says what was found, and why it was not adopted.
