@@ -12,6 +12,7 @@ pub mod contract;
 pub mod drift;
 mod early_starts;
 mod other_runs;
+mod owed_actions;
 pub mod plan;
 pub mod policy;
 pub mod refresh;

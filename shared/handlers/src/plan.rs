@@ -5,6 +5,7 @@ use crate::context::OperationContext;
 use crate::contract::first_contact;
 use crate::drift::{ConfiguredCollector, complete_plan};
 use crate::other_runs;
+use crate::owed_actions;
 use crate::refresh::RefreshSettings;
 use backends::RunError;
 use backends::root_folder::RootFolder;
@@ -124,7 +125,7 @@ async fn make_plan(
     let PlanRequest {
         source,
         variables,
-        options,
+        mut options,
         new_estate,
         expiry,
         refresh,
@@ -151,6 +152,11 @@ async fn make_plan(
         archive_digest: None,
         written_files_digest: None,
     };
+    // An owed action is no drift.
+    let owes_actions = !matches!(kind, PlanKind::DriftCheck);
+    if owes_actions && let Some(header) = &reading.header {
+        options.owed = header.owed_actions().into_iter().map(|entry| entry.owed).collect();
+    }
     let configured = Arc::new(ConfiguredCollector::default());
     let engine = context.observed_by(configured.clone()).recording_inputs();
     let engine = match kind {
@@ -203,6 +209,9 @@ async fn make_plan(
         plan,
     };
     complete_plan(&mut saved, reading.header.as_ref(), &configured);
+    if owes_actions {
+        diagnostics.extend(owed_actions::drop_obsolete(&mut saved, &reading, &running));
+    }
     if let Some(mut inputs) = engine.take_inputs() {
         if let Some(assumptions) = &mut inputs.assumptions {
             engine_plan::assumptions::complete(assumptions, configuration, &saved, &reading);

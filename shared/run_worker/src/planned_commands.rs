@@ -31,7 +31,8 @@ pub(crate) async fn add_to_plan(
     };
     let warnings = unfinished.iter().filter(is_dropped).map(dropped_warning).collect();
     let commands = select(listed, plan, &unfinished);
-    PlannedCommands { commands, unfinished }.store(&mut plan.bundle);
+    PlannedCommands { commands, unfinished, ..PlannedCommands::from_plan(plan) }
+        .store(&mut plan.bundle);
     Ok(warnings)
 }
 

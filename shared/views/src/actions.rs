@@ -48,11 +48,25 @@ pub(crate) fn argument_rows(view: &PlanView<'_>, invocation: &ActionInvocation) 
     diff_block(&new, &block).rows("", true)
 }
 
+/// The invocations that are shown before, or after, the change of an instance.
+pub(crate) fn of_change<'p>(
+    plan: &'p Plan,
+    address: &'p ResourceInstance,
+    before: bool,
+) -> impl Iterator<Item = &'p ActionInvocation> {
+    plan.changes.actions.at(address, before).filter(|invocation| invocation.belongs_to_change())
+}
+
+/// Says why an invocation that an earlier apply has left is in the plan.
+pub(crate) fn owed_note(invocation: &ActionInvocation) -> Option<String> {
+    Some(format!("owed since run {}", invocation.owed()?.run))
+}
+
 /// One block of rows for each action that the change of an instance invokes, in order.
 pub(crate) fn triggered_rows(view: &PlanView<'_>, address: &ResourceInstance) -> Vec<DiffRow> {
     let mut rows = Vec::new();
     for before in [true, false] {
-        for invocation in view.plan.changes.actions.at(address, before) {
+        for invocation in of_change(view.plan, address, before) {
             let Some(triggered) = invocation.triggered() else { continue };
             let note = DiffRow::note(&circumstances(triggered));
             let name = invocation.address.to_string();
@@ -110,7 +124,7 @@ pub(crate) fn text(view: &PlanView<'_>, invocation: &ActionInvocation, colour: C
 pub(crate) fn around(view: &PlanView<'_>, address: &ResourceInstance, colour: Colour) -> String {
     let mut out = String::new();
     for (before, word) in [(true, "before"), (false, "after")] {
-        let mut invocations = view.plan.changes.actions.at(address, before).peekable();
+        let mut invocations = of_change(view.plan, address, before).peekable();
         if invocations.peek().is_none() {
             continue;
         }

@@ -14,6 +14,7 @@ use engine_model::durations::has_remote_effects;
 use engine_model::environment::stop::{StopCause, StopLevel};
 use engine_model::object::concealment::keep_marks;
 use engine_model::object::{ObjectStatus, StoredObject};
+use engine_model::plan::actions::TriggerEvent;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::record_format::body::Claim;
 use providers::{ApplyResourceResponse, ProviderError, Response};
@@ -312,6 +313,9 @@ impl Target {
     /// Records a failed call that created nothing. An object that was deposed for it becomes
     /// current again.
     pub(super) async fn restore(&self, creates: bool) {
+        if let Some(change) = self.change() {
+            self.walk.strike_actions_after(change, TriggerEvent::AfterCreate).await;
+        }
         let step = self.walk.members.step(&self.address, false);
         let aside = if creates { self.walk.deposed_key(&self.address) } else { None };
         let records = &self.walk.records;

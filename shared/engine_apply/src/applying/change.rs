@@ -17,6 +17,7 @@ use engine_model::durations::{CallKind, PlannedCall, has_remote_effects};
 use engine_model::environment::hooks::HookObject;
 use engine_model::environment::stop::StopCause;
 use engine_model::object::{Object, ObjectStatus, StoredIdentity};
+use engine_model::plan::actions::TriggerEvent;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::plan::deferral::Deferral;
 use engine_model::record_format::body::{CallDetails, ClaimedAction, ClaimedObject, CreateIntent};
@@ -464,7 +465,11 @@ impl Target {
         }
         environment
             .hook(|hook| hook.post_apply(&object, action, &taken.value, taken.error.as_deref()));
-        taken.ok && self.made(change, taken.value).await
+        let is_made = taken.ok && self.made(change, taken.value).await;
+        if !is_made {
+            self.walk.strike_actions_after_failure(change, event_after(change)).await;
+        }
+        is_made
     }
 
     /// Describes a call for its claim, with everything needed to find its outcome later. For a
@@ -483,6 +488,7 @@ impl Target {
             reaches_outside: self.provider.reaches_outside()
                 && has_remote_effects(&change.provider.provider),
             hidden_paths: paths_beyond_schema(&self.schema, &plan.config),
+            following: self.walk.actions_following(change, event_after(change)),
             ..Call::new(ClaimedObject::Current, ClaimedAction::Update)
         };
         let settling = self.settling(change);
@@ -562,6 +568,11 @@ impl Target {
             ..remote_object
         }
     }
+}
+
+/// The event that follows the create or update of a change.
+fn event_after(change: &ResourceInstanceChange) -> TriggerEvent {
+    if change.action.creates() { TriggerEvent::AfterCreate } else { TriggerEvent::AfterUpdate }
 }
 
 /// The object to record for a data source.

@@ -22,6 +22,7 @@ use engine_model::durations::{CallKind, PlannedCall, has_remote_effects};
 use engine_model::environment::hooks::HookObject;
 use engine_model::environment::stop::StopCause;
 use engine_model::object::{DeposedKey, Object, ObjectStatus, StoredObject};
+use engine_model::plan::actions::TriggerEvent;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::record_format::body::ClaimedAction;
 use engine_transaction::recorder::{Call, CallRefused, NothingMore};
@@ -292,6 +293,7 @@ impl Deletion<'_> {
         let context = &self.walk.context;
         let mut announced = Call {
             reaches_outside: self.is_remote(provider) || self.provisioners(recorded).is_some(),
+            following: walk.actions_following(self.change, TriggerEvent::AfterDestroy),
             ..Call::new(self.deposed.into(), ClaimedAction::Delete)
         };
         announced.details =
@@ -373,6 +375,8 @@ impl Deletion<'_> {
             .hook(|hook| hook.post_apply(&hooked, Action::Delete, &after, error.as_deref()));
         if ok {
             walk.count_deletion(self.change);
+        } else {
+            walk.strike_actions_after_failure(self.change, TriggerEvent::AfterDestroy).await;
         }
         ok
     }

@@ -1,7 +1,9 @@
 //! Builds the graph of an apply. Changes follow their references, deletions go in the opposite
 //! order, and replacements combine both.
 
-use super::actions::{add_invocations, order_with_changes};
+use super::actions::{
+    BeforeReplacements, add_invocations, order_owed_before_deletions, order_with_changes,
+};
 use super::check_results::unchecked;
 use super::deletion_order::{self, Part, Work};
 use super::members::put_aside;
@@ -27,6 +29,8 @@ use values::address::{ConfigResource, InstanceKey, ResourceInstance, ResourceMod
 pub(crate) struct ApplyGraph {
     pub(crate) graph: Graph<Vertex>,
     pub(crate) deposed: HashMap<ResourceInstance, DeposedKey>,
+    /// The instances whose `before_create` actions precede the deletions of their replacements.
+    pub(crate) invoked_before_deletion: BTreeSet<ResourceInstance>,
     /// The names of the planned changes that no target waits for.
     pub(crate) skipped: BTreeSet<String>,
 }
@@ -103,15 +107,18 @@ fn assemble(
     }
     let mut selection = Selection::default();
     if !targets.is_empty() && !destroying {
-        let (graph, _) = work_graph(configuration, plan, &deposed, Evaluated::All);
+        let (graph, ..) = work_graph(configuration, plan, &deposed, Evaluated::All);
         selection = Selection::new(graph, configuration, plan, targets);
     }
-    let (mut graph, parts) = work_graph(configuration, plan, &deposed, Evaluated::Only(&changed));
+    let (mut graph, parts, before_replacements) =
+        work_graph(configuration, plan, &deposed, Evaluated::Only(&changed));
     deletion_order::wait_for_removed(configuration, &mut graph, &parts);
     if !changed.is_empty() {
         order_through_unchanged(configuration, &mut graph, &changed);
     }
     order_with_changes(&mut graph);
+    order_owed_before_deletions(&mut graph);
+    let invoked_before_deletion = before_replacements.order_before_deletions(&mut graph);
     let skipped = selection.skipped_calls(&deposed);
     if !skipped.is_empty() {
         let vertices = graph.ids().map(|id| graph.vertex(id));
@@ -130,10 +137,7 @@ fn assemble(
             }
             vertex @ Vertex::Output(..) if selection.skipped.contains(vertex) => false,
             vertex if selection.unplanned_outputs.contains(vertex) => true,
-            Vertex::Change(_)
-            | Vertex::Destroy(..)
-            | Vertex::InvokedAfter(_)
-            | Vertex::Invoked(_) => true,
+            vertex if vertex.makes_calls() => true,
             // A partial plan evaluates only the outputs that it planned.
             Vertex::Output(module, name) => {
                 let planned = plan.changes.outputs.contains_key(name);
@@ -153,7 +157,7 @@ fn assemble(
         })
         .collect();
     let keep = graph.reachable(roots);
-    ApplyGraph { graph: graph.retain(&keep), deposed, skipped }
+    ApplyGraph { graph: graph.retain(&keep), deposed, invoked_before_deletion, skipped }
 }
 
 /// The resources whose blocks a graph evaluates. The others take their values from the plan.
@@ -178,7 +182,7 @@ fn work_graph<'a>(
     plan: &'a Plan,
     deposed: &HashMap<ResourceInstance, DeposedKey>,
     evaluated: Evaluated<'_>,
-) -> (Graph<Vertex>, Vec<Part<'a>>) {
+) -> (Graph<Vertex>, Vec<Part<'a>>, BeforeReplacements) {
     let mut graph = Graph::new();
     add_keyed(&mut graph, plan, evaluated);
     let mut edges = ConfigurationEdges { configuration, graph: &mut graph };
@@ -192,14 +196,14 @@ fn work_graph<'a>(
         let key = if change.deposed.is_none() { deposed.get(&change.address) } else { None };
         add_change(&mut edges, plan, change, key.cloned(), &mut parts);
     }
-    add_invocations(&mut edges, plan, deposed);
+    let before_replacements = add_invocations(&mut edges, plan, deposed);
     follow_leading_instances(configuration, &mut graph);
     // The data sources of checks are read after all deletions, so no deletion can wait for them.
     parts.retain(|part| !is_in_check(configuration, &part.change.address));
     deletion_order::order(&mut graph, plan, &parts);
     deletion_order::delete_namesakes_first(configuration, plan, &mut graph, &parts);
     settle_before_checks(configuration, &mut graph);
-    (graph, parts)
+    (graph, parts, before_replacements)
 }
 
 /// Adds vertices that let a reference wait only for the instances of one key, unless one of those

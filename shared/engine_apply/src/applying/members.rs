@@ -178,6 +178,10 @@ impl Members {
         self.doubts.lock().unwrap_or_else(PoisonError::into_inner).insert(address.clone());
     }
 
+    pub(crate) fn is_in_doubt(&self, address: &ResourceInstance) -> bool {
+        self.doubts.lock().unwrap_or_else(PoisonError::into_inner).contains(address)
+    }
+
     pub(crate) fn doubts(&self) -> BTreeSet<ResourceInstance> {
         self.doubts.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }

@@ -86,6 +86,9 @@ impl<'a> PlannedCalls<'a> {
         match vertex {
             Vertex::Change(address) => actions.at_change(address, true).cloned().collect(),
             Vertex::InvokedAfter(address) => actions.at_change(address, false).cloned().collect(),
+            Vertex::InvokedAfterDeletion(address) => {
+                actions.at_deletion(address, false).cloned().collect()
+            }
             Vertex::Destroy(address, _)
                 if self.change(vertex).is_some_and(|change| change.deposed.is_none()) =>
             {

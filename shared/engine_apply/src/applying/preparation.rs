@@ -46,6 +46,7 @@ pub(super) struct Preparation {
     pass: Pass,
     graph: Graph<Vertex>,
     deposed: HashMap<ResourceInstance, DeposedKey>,
+    invoked: Invoked,
     skipped: BTreeSet<String>,
     fresh_inputs: Option<Arc<FreshInputs>>,
     index: PlanIndex,
@@ -80,7 +81,7 @@ impl Preparation {
     ) -> Preparation {
         let impure = invocation.impure.as_ref().map(|impure| impure.values.clone());
         context.impure = Some(impure.unwrap_or_default());
-        let ApplyGraph { mut graph, deposed, skipped } =
+        let ApplyGraph { mut graph, deposed, invoked_before_deletion, skipped } =
             graph::build(&context, &plan, &invocation.targets, options.resumed.as_ref());
         let fresh_inputs = if inputs == ProviderInputs::Fresh {
             let inputs = FreshInputs::new(&context.configuration, &plan, options.waivers.clone());
@@ -105,6 +106,7 @@ impl Preparation {
             pass,
             graph,
             deposed,
+            invoked: Invoked::new(invoked_before_deletion),
             skipped,
             fresh_inputs,
             index,
@@ -194,7 +196,7 @@ impl Preparation {
             unmoved: self.unmoved,
             summary: Mutex::new(Summary { import: self.imported, ..Summary::default() }),
             left: AtomicBool::new(false),
-            invoked: Invoked::default(),
+            invoked: self.invoked,
             members: self.members,
             waivers: self.options.waivers,
             fresh_inputs: self.fresh_inputs,

@@ -93,7 +93,10 @@ pub(super) fn remaining_users(
                         users.push(dependent);
                     }
                 }
-                Vertex::Resource(_) | Vertex::Provider(_) | Vertex::Destroy(..) => {}
+                Vertex::Resource(_)
+                | Vertex::Provider(_)
+                | Vertex::Destroy(..)
+                | Vertex::InvokedAfterDeletion(_) => {}
                 _ => pending.push(dependent),
             }
         }

@@ -85,7 +85,10 @@ impl Selection {
 
 fn is_named(vertex: &Vertex, targets: &[Target]) -> bool {
     match vertex {
-        Vertex::Change(address) | Vertex::Destroy(address, _) => {
+        Vertex::Change(address)
+        | Vertex::Destroy(address, _)
+        | Vertex::InvokedAfter(address)
+        | Vertex::InvokedAfterDeletion(address) => {
             targets.iter().any(|target| target.contains(address))
         }
         Vertex::Expansion(resource) => targets.iter().any(|target| target.concerns(resource)),

@@ -68,6 +68,9 @@ async fn visit_vertex(walk: Arc<ApplyWalk>, vertex: Vertex) -> Walked {
         }
         Vertex::Action(action) => declared_action::visit(&walk.context, &action).await,
         Vertex::InvokedAfter(resource) => Box::pin(actions::visit_after(walk, resource)).await,
+        Vertex::InvokedAfterDeletion(resource) => {
+            Box::pin(actions::visit_after_deletion(walk, resource)).await
+        }
         Vertex::Invoked(action) => Box::pin(actions::visit(walk, action)).await,
         Vertex::Expansion(resource) => resource::expand(walk, resource).await,
         Vertex::Resource(resource) if resource.resource.mode == ResourceMode::Ephemeral => {

@@ -52,6 +52,8 @@ pub enum Vertex {
     Triggers(ConfigResource),
     /// Applying: the actions that follow the change of an instance.
     InvokedAfter(ResourceInstance),
+    /// Applying: the actions that are owed for an object which an earlier apply has deleted.
+    InvokedAfterDeletion(ResourceInstance),
     /// An action that `-invoke` names.
     Invoked(ActionInstance),
     /// Applying: the expansion of a resource.
@@ -77,7 +79,11 @@ impl Vertex {
     pub fn makes_calls(&self) -> bool {
         matches!(
             self,
-            Vertex::Change(_) | Vertex::Destroy(..) | Vertex::InvokedAfter(_) | Vertex::Invoked(_)
+            Vertex::Change(_)
+                | Vertex::Destroy(..)
+                | Vertex::InvokedAfter(_)
+                | Vertex::InvokedAfterDeletion(_)
+                | Vertex::Invoked(_)
         )
     }
 
@@ -129,6 +135,9 @@ impl fmt::Display for Vertex {
             Vertex::Action(action) => write!(f, "{action} (expand)"),
             Vertex::Triggers(resource) => write!(f, "{resource} (action triggers)"),
             Vertex::InvokedAfter(address) => write!(f, "{address} (actions afterwards)"),
+            Vertex::InvokedAfterDeletion(address) => {
+                write!(f, "{address} (actions after its deletion)")
+            }
             Vertex::Invoked(address) => write!(f, "{address}"),
             Vertex::Expansion(resource) => write!(f, "{resource} (expand)"),
             Vertex::Change(address) => write!(f, "{address}"),

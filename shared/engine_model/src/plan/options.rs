@@ -1,6 +1,7 @@
 //! The options and variables with which a plan is made.
 
 use super::PlanMode;
+use super::actions::OwedAction;
 use super::deferral::Deferral;
 use super::query::QueryOptions;
 use crate::target::Target;
@@ -34,12 +35,30 @@ pub struct PlanOptions {
     pub query: Option<QueryOptions>,
     /// An action to invoke, with no other changes. Without a key, all its instances are invoked.
     pub invoke: Option<ActionInstance>,
+    /// The actions that earlier applies have left.
+    pub owed: OwedActions,
     /// How failed conditions are reported.
     pub conditions: UnmetConditions,
     /// How a refresh-only plan treats instances that have no object.
     pub absent: AbsentInstances,
     /// Whether changes that cannot be planned yet are deferred to a later plan.
     pub deferral: Deferral,
+}
+
+/// An estate's owed actions, by the instance whose change they follow.
+#[derive(Clone, Debug, Default)]
+pub struct OwedActions(pub BTreeMap<ResourceInstance, Vec<OwedAction>>);
+
+impl FromIterator<OwedAction> for OwedActions {
+    fn from_iter<I: IntoIterator<Item = OwedAction>>(entries: I) -> OwedActions {
+        let mut by_instance = BTreeMap::<ResourceInstance, Vec<OwedAction>>::new();
+        for entry in entries {
+            if let Ok(address) = entry.following.resource.parse() {
+                by_instance.entry(address).or_default().push(entry);
+            }
+        }
+        OwedActions(by_instance)
+    }
 }
 
 /// How failed preconditions and postconditions are reported.
@@ -129,6 +148,7 @@ impl Default for PlanOptions {
             imports: BTreeMap::new(),
             query: None,
             invoke: None,
+            owed: OwedActions::default(),
             conditions: UnmetConditions::default(),
             absent: AbsentInstances::default(),
             deferral: Deferral::Refused,

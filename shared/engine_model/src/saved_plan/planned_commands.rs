@@ -2,7 +2,9 @@
 
 use super::{Bundle, SavedPlan, SavedPlanError};
 use crate::environment::identifiers::RunId;
-use crate::record_format::body::fields::{CommandId, CommandMoment, Unfinished, UnfinishedCommand};
+use crate::record_format::body::fields::{
+    CommandId, CommandMoment, ListedAction, Unfinished, UnfinishedCommand,
+};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -30,6 +32,9 @@ pub struct PlannedCommands {
     pub commands: Vec<PlannedCommand>,
     /// The estate's unfinished commands when the plan was made. The plan is stale if they change.
     pub unfinished: Vec<UnfinishedCommand>,
+    /// The owed actions that no longer apply. The plan's apply removes them from the estate's list.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub obsolete_actions: Vec<ListedAction>,
 }
 
 impl PlannedCommands {
@@ -53,7 +58,7 @@ impl PlannedCommands {
 
     /// Replaces the commands in a plan's bundle.
     pub fn store(&self, bundle: &mut Bundle) {
-        if self.is_empty() {
+        if self.is_empty() && self.obsolete_actions.is_empty() {
             bundle.files.remove(BUNDLED_PATH);
             return;
         }

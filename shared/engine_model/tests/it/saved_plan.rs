@@ -103,6 +103,7 @@ fn actions_come_back_as_they_were() {
         position: 2,
         on_failure: ActionOnFailure::Halt,
         is_conditional: false,
+        owed: None,
     };
     let triggers = [Cause::Command { caller: None }, Cause::Change(trigger)];
     plan.plan.changes.actions = ActionInvocations {

@@ -129,8 +129,15 @@ fn causes() -> Vec<Cause> {
         (TriggerEvent::AfterCreate, ActionOnFailure::Taint, false),
     ] {
         let resource = address("test_thing.a");
-        let triggered =
-            Triggered { resource, event, block: 1, position: 2, on_failure, is_conditional };
+        let triggered = Triggered {
+            resource,
+            event,
+            block: 1,
+            position: 2,
+            on_failure,
+            is_conditional,
+            owed: None,
+        };
         causes.push(Cause::Change(triggered));
     }
     causes

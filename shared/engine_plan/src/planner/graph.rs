@@ -174,6 +174,9 @@ pub fn build(
         (targeting, keep) = Targeting::exclude(&options.excludes, &graph, mode, previous);
         graph = graph.retain(&keep);
     } else if destroying && context.operation == Operation::Plan {
+        // An object that is already deleted may still be owed an action.
+        let owing = options.owed.0.keys().map(|address| Vertex::Resource(address.config()));
+        resources.extend(owing.filter_map(|vertex| graph.id(&vertex)));
         graph = for_deletions(graph, resources);
     }
     let evaluated =

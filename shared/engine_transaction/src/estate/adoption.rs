@@ -285,6 +285,10 @@ impl Estate {
         if let Some(mut body) = doubted {
             let run = self.record_decision(address, Decided::DismissDoubt, by).await?;
             let author = self.by(run, by);
+            if body.object.is_none() {
+                self.strike_actions_after_create(self.read_header().await?.as_ref(), address)
+                    .await?;
+            }
             // Nothing was created, so the object that was deposed for the replacement becomes
             // current again.
             let put_aside = body.doubt.take().and_then(|doubt| doubt.put_aside);

@@ -2,6 +2,7 @@
 
 use crate::recorder::{OutputsWritten, RecordError, Recorder, RecordsNow, Step};
 use async_trait::async_trait;
+use engine_model::plan::actions::FollowingAction;
 use engine_model::state::{InstanceState, OutputState, State};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -44,6 +45,9 @@ impl InMemoryRecorder {
 
 #[async_trait]
 impl Recorder for InMemoryRecorder {
+    /// No later run reads these records, so no action is ever owed.
+    async fn strike_actions(&self, _: &[FollowingAction]) {}
+
     async fn write_moved(
         &self,
         from: &ResourceInstance,

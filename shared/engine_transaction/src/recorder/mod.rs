@@ -7,6 +7,7 @@ use async_trait::async_trait;
 use engine_model::checks::CheckResults;
 use engine_model::object::DeposedKey;
 use engine_model::object::concealment::HiddenPaths;
+use engine_model::plan::actions::FollowingAction;
 use engine_model::record_format::body::fields::RecordedDefinition;
 use engine_model::record_format::body::transaction::InvocationStanding;
 use engine_model::record_format::body::{
@@ -38,7 +39,7 @@ impl RecordError {
 
     /// Marks the error as an outage if `cause` is a failure of the store. Use it only if nothing is
     /// lost: the change was not started, its result is saved in a file, or the next apply repeats
-    /// it.
+    /// or settles it.
     #[must_use]
     pub fn note_outage(self, cause: &EstateError) -> RecordError {
         RecordError { is_outage: matches!(cause, EstateError::Store(_)), ..self }
@@ -77,6 +78,8 @@ pub struct Call {
     pub provisioners: Option<ProvisionersStanding>,
     /// Whether the call or its provisioners may change anything outside the record.
     pub reaches_outside: bool,
+    /// The actions that are owed once the call is sent.
+    pub following: Vec<FollowingAction>,
 }
 
 impl Call {
@@ -94,6 +97,7 @@ impl Call {
             details: CallDetails::default(),
             provisioners: None,
             reaches_outside: true,
+            following: Vec::new(),
         }
     }
 
@@ -188,11 +192,21 @@ pub trait Recorder: Send + Sync {
     }
 
     /// Durably records that an action is about to be invoked. [`Recorder::end_invocation`] must
-    /// follow, whatever the outcome. `shown` is the action's name in messages.
-    async fn begin_invocation(&self, id: &str, shown: &str) -> Result<(), CallRefused> {
-        let _ = (id, shown);
+    /// follow, whatever the outcome. `shown` is the action's name in messages. If it follows a
+    /// call, it is no longer owed.
+    async fn begin_invocation(
+        &self,
+        id: &str,
+        shown: &str,
+        following: Option<&FollowingAction>,
+    ) -> Result<(), CallRefused> {
+        let _ = (id, shown, following);
         Ok(())
     }
+
+    /// Records that these actions are not owed, although they were never started. If that fails,
+    /// the next plan shows them.
+    async fn strike_actions(&self, actions: &[FollowingAction]);
 
     /// Records the outcome of an action.
     async fn end_invocation(

@@ -5,7 +5,7 @@
 
 use super::{Executing, Transaction, TransactionError, lease};
 use crate::estate::{Estate, EstateHeader};
-use engine_model::environment::identifiers::RunId;
+use engine_model::environment::identifiers::{PlanId, RunId};
 use engine_model::record_format::body::fields::{COMMANDS, CommandsRecord, UnfinishedCommand};
 use engine_model::record_format::body::{Phase, TransactionBody};
 use engine_model::transaction_config::TransactionConfig;
@@ -35,7 +35,7 @@ impl CommandsReading {
         if !header.under_way.contains(&record.holder) {
             return Ok(CommandsReading { unfinished: record.unfinished, running: None });
         }
-        if let Some(holder) = running_holder(estate, &record, config).await? {
+        if let Some(holder) = running_holder(estate, &record.holder, config).await? {
             return Ok(CommandsReading {
                 unfinished: record.unfinished,
                 running: Some(holder.run),
@@ -52,12 +52,16 @@ fn unfinished_commands(header: &EstateHeader) -> Vec<UnfinishedCommand> {
     COMMANDS.read(&header.unknown).map(|record| record.unfinished).unwrap_or_default()
 }
 
-async fn running_holder(
+fn holder_of(header: &EstateHeader) -> Option<PlanId> {
+    Some(COMMANDS.read(&header.unknown)?.holder)
+}
+
+pub(super) async fn running_holder(
     estate: &Estate,
-    record: &CommandsRecord,
+    holder: &PlanId,
     config: &TransactionConfig,
 ) -> Result<Option<TransactionBody>, TransactionError> {
-    let Some(body) = estate.transaction(&record.holder).await? else { return Ok(None) };
+    let Some(body) = estate.transaction(holder).await? else { return Ok(None) };
     if !matches!(body.phase, Phase::Claiming | Phase::Executing) {
         return Ok(None);
     }
@@ -79,7 +83,7 @@ impl Transaction {
         let seen = header.as_ref().and_then(|header| COMMANDS.read(&header.unknown));
         if let Some(seen) = &seen
             && seen.holder != self.plan
-            && let Some(holder) = running_holder(&self.estate, seen, &self.config).await?
+            && let Some(holder) = running_holder(&self.estate, &seen.holder, &self.config).await?
         {
             let message = format!("run {} is running the estate's commands now", holder.run);
             return Ok(Some(busy(message)));
@@ -90,14 +94,19 @@ impl Transaction {
             return Ok(Some(verdict.remedy(PLAN_AGAIN)));
         }
 
-        let held = CommandsRecord { holder: self.plan.clone(), unfinished: planned.to_vec() };
+        let holder = seen.map(|seen| seen.holder);
         let hold = |header: &mut EstateHeader| {
-            if COMMANDS.read(&header.unknown) == seen {
+            if holder_of(header) == holder && unfinished_commands(header) == planned {
+                let held = CommandsRecord {
+                    holder: self.plan.clone(),
+                    unfinished: planned.to_vec(),
+                    actions: header.owed_actions(),
+                };
                 COMMANDS.write(&mut header.unknown, Some(&held));
             }
         };
         let header = self.estate.change_header(header, hold).await?;
-        if COMMANDS.read(&header.unknown) == Some(held) {
+        if holder_of(&header).as_ref() == Some(&self.plan) {
             Ok(None)
         } else {
             Ok(Some(busy("another run is about to run the estate's commands".to_owned())))
@@ -105,7 +114,7 @@ impl Transaction {
     }
 }
 
-fn busy(message: String) -> Verdict {
+pub(super) fn busy(message: String) -> Verdict {
     Verdict::reject(Stage::Records, RejectCode::Busy, message).remedy(Remedy::AwaitOtherRun)
 }
 

@@ -1,4 +1,5 @@
 use crate::estate::EstateError;
+use crate::recorder::RecordError;
 use engine_model::environment::clock::moment;
 use engine_model::environment::identifiers::{PlanId, Principal, RunId};
 use engine_model::record_format::body::{BodyError, Phase, TransactionBody};
@@ -131,5 +132,16 @@ impl From<StoreError> for TransactionError {
 impl From<BodyError> for TransactionError {
     fn from(error: BodyError) -> TransactionError {
         TransactionError::Estate(error.into())
+    }
+}
+
+impl TransactionError {
+    /// An error that this one has caused. See [`RecordError::note_outage`] for when to use it.
+    pub fn to_record_error(&self, summary: &str, detail: String) -> RecordError {
+        let error = RecordError::new(summary, detail);
+        match self {
+            TransactionError::Estate(cause) => error.note_outage(cause),
+            _ => error,
+        }
     }
 }

@@ -26,6 +26,7 @@ mod namesakes;
 mod others;
 mod output_definitions;
 mod overlap;
+mod owed_actions;
 mod prefixes;
 mod progress;
 mod reads;

@@ -409,6 +409,9 @@ impl Transaction {
             if let Settled::NotNow(reason) = settlement.settled {
                 return Ok(Release::NotNow(reason));
             }
+            if has_created_nothing(&in_flight, &settlement.settled) {
+                self.estate.strike_actions_after_create(reading.header.as_ref(), address).await?;
+            }
             expected = version;
             settled = Some((settlement, in_flight.recorded));
         }
@@ -531,6 +534,14 @@ fn make_fenced(
     body.quiet_from.insert(body.attempt, death + config.margin);
     body.phase = Phase::Fenced;
     body.write_id = WriteId::new(&*estate.random);
+}
+
+/// Whether a create has turned out to have made no object. One that was deposed for it is then
+/// current again.
+fn has_created_nothing(in_flight: &InFlight, settled: &Settled) -> bool {
+    let Settled::Known(state) = settled else { return false };
+    in_flight.claim.action == ClaimedAction::Create
+        && (state.current.is_none() || state.deposed.len() < in_flight.recorded.deposed.len())
 }
 
 /// Whether an update or a delete is in flight. Unlike a create, it leaves no doubt behind that

@@ -73,6 +73,11 @@ impl Check<'_> {
             verdicts.extend(transaction.hold_commands(&commands.unfinished).await?);
         }
         if !verdicts.iter().any(Verdict::is_reject) {
+            let obsolete = &commands.obsolete_actions;
+            verdicts
+                .extend(Box::pin(transaction.hold_actions(saved, obsolete, &self.settler)).await?);
+        }
+        if !verdicts.iter().any(Verdict::is_reject) {
             verdicts.extend(transaction.define_outputs(saved, &reading).await?);
         }
         if verdicts.iter().any(Verdict::is_reject) {

@@ -229,7 +229,7 @@ impl CommandSequence<'_> {
         let doubt = Some(Unfinished::InDoubt);
         change_list(executing, |list, run| set(list, &command.id, doubt, run)).await?;
         let shown = format!("the command {}", command.id);
-        match recorder.begin_invocation(&start.mark(), &shown).await {
+        match recorder.begin_invocation(&start.mark(), &shown, None).await {
             Ok(()) => Ok(self.runner.run(command, outputs, &stop).await),
             Err(CallRefused::Unrecorded(error)) => Err(unrecorded(error.detail)),
             Err(_) => Err(postponed()),

@@ -2,7 +2,7 @@
 
 use super::TextOptions;
 use super::header::{Cause, comment};
-use crate::actions::{around, text, to_invoke};
+use crate::actions::{around, owed_note, text, to_invoke};
 use crate::deferred;
 use crate::diff::{Diff, Paths, Style, action_symbol, attribute_name, diff_dynamic};
 use crate::layout::{rule, wrap};
@@ -124,7 +124,7 @@ impl Sections<'_, '_> {
         Ok(())
     }
 
-    /// The actions that `-invoke` names.
+    /// The actions that `-invoke` names, or that an earlier apply has left.
     fn direct_invocations(&self) -> Vec<&ActionInvocation> {
         self.view
             .plan
@@ -132,7 +132,7 @@ impl Sections<'_, '_> {
             .actions
             .all
             .iter()
-            .filter(|invocation| invocation.triggered().is_none())
+            .filter(|invocation| !invocation.belongs_to_change())
             .collect()
     }
 
@@ -154,9 +154,15 @@ impl Sections<'_, '_> {
         for invocation in direct_invocations {
             let head = "\n[bold]  # {}[reset] will be invoked{}\n";
             let address = invocation.address.to_string();
-            let caller = invocation.caller().map(|caller| format!(" (called from {caller})"));
-            let caller = caller.unwrap_or_default();
-            write!(out, "{}", self.options.colour.paint(head, &[&address, &caller]))?;
+            let reason =
+                match (invocation.triggered().zip(owed_note(invocation)), invocation.caller()) {
+                    (Some((triggered, owed)), _) => {
+                        format!(" ({} of {}, {owed})", triggered.event.as_str(), triggered.resource)
+                    }
+                    (None, Some(caller)) => format!(" (called from {caller})"),
+                    (None, None) => String::new(),
+                };
+            write!(out, "{}", self.options.colour.paint(head, &[&address, &reason]))?;
             write!(out, "{}", text(self.view, invocation, self.options.colour))?;
         }
         Ok(())

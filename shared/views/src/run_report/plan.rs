@@ -3,7 +3,7 @@
 use super::{
     ChangeReport, Counts, Danger, OutputReport, PlanKind, PlanReport, ResourceReport, stateful,
 };
-use crate::actions::{argument_rows, triggered_rows};
+use crate::actions::{argument_rows, of_change, owed_note, triggered_rows};
 use crate::diff::{Change, Diff, Paths, diff_dynamic};
 use crate::plan_text::describe_reason;
 use crate::plan_view::{PlanView, is_moved, output_difference};
@@ -44,7 +44,7 @@ impl PlanReport {
         let invocations = &view.plan.changes.actions.all;
         let requested = invocations
             .iter()
-            .filter(|invocation| invocation.triggered().is_none())
+            .filter(|invocation| !invocation.belongs_to_change())
             .map(|invocation| invocation_report(view, invocation));
         let mut plan = PlanReport {
             id: None,
@@ -127,7 +127,7 @@ fn invocation_report(view: &PlanView<'_>, invocation: &ActionInvocation) -> Chan
         moved_from: None,
         deposed: None,
         imported: None,
-        reason: None,
+        reason: owed_note(invocation),
         danger: Danger::None,
         holds: None,
         resource: None,
@@ -164,15 +164,13 @@ fn count(counts: &mut Counts, view: &PlanView<'_>, change: &ResourceInstanceChan
 /// The reason for a change in a few words, and the actions that it invokes, because an approval
 /// also covers those.
 fn reason_and_actions(view: &PlanView<'_>, change: &ResourceInstanceChange) -> Option<String> {
-    let actions = &view.plan.changes.actions;
     let mut parts = Vec::from_iter(reason(change));
     if change.forgets_replaced() {
         parts.push("the old object is removed from the state, but not destroyed".to_owned());
     }
     if change.deposed.is_none() {
         for (before, when) in [(true, "before the change"), (false, "after the change")] {
-            let invoked: Vec<String> = actions
-                .at(&change.address, before)
+            let invoked: Vec<String> = of_change(view.plan, &change.address, before)
                 .map(|action| action.address.to_string())
                 .collect();
             if !invoked.is_empty() {

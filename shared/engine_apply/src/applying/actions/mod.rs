@@ -2,12 +2,16 @@
 //!
 //! An action changes no record but has external effects, so the transaction records its start
 //! beforehand and its result afterwards. An action that was started and has no known result is
-//! never invoked again by the same plan.
+//! never invoked again by the same plan. An action after a change is owed from the start of that
+//! change until its own start, so a later plan invokes it if this apply is interrupted.
 
 mod arguments;
 mod graph;
+mod owing;
 
-pub(super) use graph::{add_invocations, order_with_changes};
+pub(super) use graph::{
+    BeforeReplacements, add_invocations, order_owed_before_deletions, order_with_changes,
+};
 
 use super::ApplyWalk;
 use super::planned_calls::on_failure;
@@ -46,11 +50,22 @@ pub(super) enum Outcome {
 }
 
 /// The state of the plan's invocations in this process.
-#[derive(Default)]
 pub(super) struct Invoked {
     /// By the id of the invocation.
     outcomes: Mutex<BTreeMap<String, Outcome>>,
     planned_resources: PlannedResources,
+    /// The replaced instances whose `before_create` actions precede their deletions.
+    before_deletion: BTreeSet<ResourceInstance>,
+}
+
+impl Invoked {
+    pub(super) fn new(before_deletion: BTreeSet<ResourceInstance>) -> Invoked {
+        Invoked {
+            outcomes: Mutex::default(),
+            planned_resources: PlannedResources::default(),
+            before_deletion,
+        }
+    }
 }
 
 /// Invokes the actions that follow the change of an instance.
@@ -59,6 +74,19 @@ pub(super) async fn visit_after(walk: Arc<ApplyWalk>, resource: ResourceInstance
     let object = walk.context.working.instance(&resource);
     let invocations = walk.plan.changes.actions.at_change(&resource, false).collect();
     match invoke_all(&walk, invocations, object.as_ref()).await {
+        Outcome::Passed => Walked::Done,
+        Outcome::Failed | Outcome::Left => Walked::Failed,
+    }
+}
+
+/// Invokes the actions that an earlier apply's deletion has left.
+pub(super) async fn visit_after_deletion(
+    walk: Arc<ApplyWalk>,
+    resource: ResourceInstance,
+) -> Walked {
+    let Some(_permit) = walk.context.permit().await else { return Walked::Failed };
+    let invocations = walk.plan.changes.actions.at_deletion(&resource, false).collect();
+    match invoke_all(&walk, invocations, None).await {
         Outcome::Passed => Walked::Done,
         Outcome::Failed | Outcome::Left => Walked::Failed,
     }
@@ -90,13 +118,15 @@ impl ApplyWalk {
         invoke_all(self, invocations, Some(planned)).await == Outcome::Passed
     }
 
-    /// Skips the actions after a change, in this and all later attempts of the apply.
+    /// Skips the actions after a change, in this and all later attempts of the apply. Those that an
+    /// earlier apply has left are still invoked.
     pub(super) async fn skip_actions_after(
         &self,
         resource: &ResourceInstance,
     ) -> Result<(), RecordError> {
         let invocations = self.plan.changes.actions.at_change(resource, false);
-        let ids: Vec<String> = invocations.map(ActionInvocation::id).collect();
+        let own = invocations.filter(|invocation| invocation.belongs_to_change());
+        let ids: Vec<String> = own.map(ActionInvocation::id).collect();
         if ids.is_empty() {
             return Ok(());
         }
@@ -112,7 +142,7 @@ impl ApplyWalk {
         change: &ResourceInstanceChange,
     ) -> bool {
         change.action != Action::DeleteThenCreate
-            || !graph::precede_deletion(&self.context.configuration, &self.plan, &change.address)
+            || !self.invoked.before_deletion.contains(&change.address)
             || self.invoke_before(&change.address, &change.after).await
     }
 
@@ -138,7 +168,7 @@ async fn invoke_all(
     object: Option<&Value>,
 ) -> Outcome {
     let outcomes = || walk.invoked.outcomes.lock().unwrap_or_else(PoisonError::into_inner);
-    for invocation in invocations {
+    for (position, invocation) in invocations.iter().copied().enumerate() {
         let id = invocation.id();
         // A replacement gets here twice: before its delete and before its create.
         let known = outcomes().get(&id).copied();
@@ -146,7 +176,16 @@ async fn invoke_all(
             Some(outcome) => outcome,
             None => Box::pin(Invocation { walk, invocation, id: &id }.run(object)).await,
         };
-        outcomes().insert(id, outcome);
+        outcomes().insert(id.clone(), outcome);
+        match (outcome, walk.recorder.invocation(&id).await) {
+            // Its condition is false, or its arguments have an error that is only a warning.
+            (Outcome::Passed, None) => walk.strike_actions(&[invocation]).await,
+            // As in Terraform, no later apply invokes the actions after one that has failed.
+            (Outcome::Failed, Some(InvocationStanding::Failed)) if !walk.has_cancelled() => {
+                walk.strike_actions(&invocations[position + 1..]).await;
+            }
+            _ => {}
+        }
         if outcome != Outcome::Passed {
             return outcome;
         }
@@ -193,7 +232,9 @@ impl Invocation<'_> {
             Ok(config) => config,
             Err(errors) => return self.fail(errors).await,
         };
-        match walk.recorder.begin_invocation(id, &invocation.to_string()).await {
+        let following = walk.following(invocation);
+        match walk.recorder.begin_invocation(id, &invocation.to_string(), following.as_ref()).await
+        {
             Ok(()) => {}
             Err(CallRefused::Unrecorded(e)) => {
                 return self.halt(vec![Diagnostic::from(e)]).await;
@@ -236,6 +277,10 @@ impl Invocation<'_> {
             )],
         };
         let outcome = self.conclude(standing, errors).await;
+        if standing == InvocationStanding::Begun {
+            // That attempt may have ended between the action's mark and the write of the list.
+            walk.strike_actions(&[invocation]).await;
+        }
         // Record the doubt only once, because doing so counts as progress.
         if standing == InvocationStanding::Begun
             && let Err(error) = walk.recorder.end_invocation(id, InvocationStanding::InDoubt).await
@@ -354,7 +399,9 @@ impl Invocation<'_> {
             return Vertex::Invoked(self.invocation.address.clone());
         };
         let resource = triggered.resource.clone();
-        if triggered.event.is_destroy() {
+        if triggered.event.is_destroy() && triggered.owed.is_some() {
+            Vertex::InvokedAfterDeletion(resource)
+        } else if triggered.event.is_destroy() {
             let deposed = self.walk.deposed_key(&resource).cloned();
             Vertex::Destroy(resource, deposed)
         } else if triggered.event.is_before() {

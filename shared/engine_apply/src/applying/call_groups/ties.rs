@@ -119,8 +119,7 @@ impl Ties {
 pub(super) fn has_effects(vertex: &Vertex) -> bool {
     match vertex {
         Vertex::Change(address) => address.resource.mode == ResourceMode::Managed,
-        Vertex::Destroy(..) | Vertex::InvokedAfter(_) | Vertex::Invoked(_) => true,
-        _ => false,
+        vertex => vertex.makes_calls(),
     }
 }
 

@@ -1,5 +1,6 @@
 //! Why an action is invoked.
 
+use super::OwedAction;
 use language::module::{ActionOnFailure, TriggerEvent};
 use values::address::ResourceInstance;
 
@@ -24,4 +25,15 @@ pub struct Triggered {
     pub on_failure: ActionOnFailure,
     /// Whether the block's condition was unknown in the plan, so that the apply decides.
     pub is_conditional: bool,
+    /// The entry of the estate's list, as the plan saw it, if an earlier apply has left the action.
+    pub owed: Option<Box<OwedAction>>,
+}
+
+impl Triggered {
+    /// The entry in `owed`, for the address that the instance has after the plan's moves.
+    pub fn owed_after_moves(&self) -> Option<OwedAction> {
+        let mut entry = *self.owed.clone()?;
+        entry.following.resource = self.resource.to_string();
+        Some(entry)
+    }
 }

@@ -1,9 +1,11 @@
 //! The action invocations of a plan. An action is a provider operation that changes no resource.
 
 mod cause;
+mod owed;
 
 pub use cause::{Cause, Triggered};
 pub use language::module::{ActionOnFailure, TriggerEvent};
+pub use owed::{FollowedCall, FollowingAction, OwedAction};
 
 use super::deferral::{Deferred, DeferredChanges, reason_of};
 use std::cmp::Ordering;
@@ -49,6 +51,16 @@ impl ActionInvocation {
             Cause::Change(triggered) => Some(triggered),
             Cause::Command { .. } => None,
         }
+    }
+
+    /// Its entry in the estate's list, if an earlier apply has left it.
+    pub fn owed(&self) -> Option<&OwedAction> {
+        self.triggered()?.owed.as_deref()
+    }
+
+    /// Whether a change of its own plan is the reason for it. If not, it is shown by itself.
+    pub fn belongs_to_change(&self) -> bool {
+        self.triggered().is_some_and(|triggered| triggered.owed.is_none())
     }
 
     /// The instance that `caller` refers to.

@@ -2,7 +2,8 @@ use super::schema::SchemaForm;
 use super::value::ValueForm;
 use super::{damaged, instance, provider};
 use crate::plan::actions::{
-    ActionInvocation, ActionInvocations, ActionOnFailure, Cause, TriggerEvent, Triggered,
+    ActionInvocation, ActionInvocations, ActionOnFailure, Cause, OwedAction, TriggerEvent,
+    Triggered,
 };
 use crate::record_format::body::SharedAddresses;
 use crate::saved_plan::SavedPlanError;
@@ -32,7 +33,7 @@ struct TriggerForm {
     event: String,
     block: usize,
     position: usize,
-    /// `None` for `halt` with a condition that is known to hold.
+    /// `None` for `halt` with a condition that is known to hold, unless the action is owed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     settings: Option<SettingsForm>,
 }
@@ -41,14 +42,20 @@ struct TriggerForm {
 struct SettingsForm {
     on_failure: String,
     is_conditional: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    owed: Option<Box<OwedAction>>,
 }
 
 impl TriggerForm {
     fn from_triggered(triggered: Triggered) -> TriggerForm {
-        let Triggered { resource, event, block, position, on_failure, is_conditional } = triggered;
-        let has_settings = on_failure != ActionOnFailure::Halt || is_conditional;
-        let settings = has_settings
-            .then(|| SettingsForm { on_failure: on_failure.as_str().into(), is_conditional });
+        let Triggered { resource, event, block, position, on_failure, is_conditional, owed } =
+            triggered;
+        let has_settings = on_failure != ActionOnFailure::Halt || is_conditional || owed.is_some();
+        let settings = has_settings.then(|| SettingsForm {
+            on_failure: on_failure.as_str().into(),
+            is_conditional,
+            owed,
+        });
         let resource = resource.to_string();
         TriggerForm { resource, event: event.as_str().into(), block, position, settings }
     }
@@ -65,7 +72,8 @@ impl TriggerForm {
             block: self.block,
             position: self.position,
             on_failure: on_failure.ok_or_else(unreadable)?,
-            is_conditional: self.settings.is_some_and(|settings| settings.is_conditional),
+            is_conditional: self.settings.as_ref().is_some_and(|settings| settings.is_conditional),
+            owed: self.settings.and_then(|settings| settings.owed),
         })
     }
 }

@@ -63,8 +63,18 @@ impl Call {
 
     /// Adds the invocation to the plan.
     pub(super) async fn plan(self, walk: &Arc<PlanWalk>, cause: Cause) -> Result<(), Errors> {
-        let context = &walk.context;
         let config = self.validate(walk).await?;
+        self.plan_with(walk, cause, config).await
+    }
+
+    /// Like [`Call::plan`], with arguments that are already evaluated.
+    pub(super) async fn plan_with(
+        self,
+        walk: &Arc<PlanWalk>,
+        cause: Cause,
+        config: Value,
+    ) -> Result<(), Errors> {
+        let context = &walk.context;
         let planned = self.for_plan(&cause, &config)?;
         let request = PlanActionRequest {
             ty: self.address.action.ty.clone(),

@@ -2,6 +2,7 @@
 
 mod graph;
 mod invocation;
+mod owed;
 mod requested;
 mod triggers;
 mod validation;

@@ -1,6 +1,7 @@
 //! Plans the actions that the changes of a resource's instances trigger.
 
 use super::invocation::Call;
+use super::owed::{self, OwedToObject};
 use super::validation;
 use crate::planner::PlanWalk;
 use engine_evaluate::evaluation::declared_action::{Caller, DeclaredAction, Errors, condition};
@@ -31,6 +32,10 @@ pub(in crate::planner) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResou
             walk.context.report(errors);
             walked = Walked::Failed;
         }
+    }
+    if let Err(errors) = owed::after_deletions(&walk, &resource).await {
+        walk.context.report(errors);
+        walked = Walked::Failed;
     }
     walked
 }
@@ -87,9 +92,10 @@ async fn triggered_by(
 ) -> Result<(), Errors> {
     let configuration = &walk.context.configuration;
     let Some(resource) = configuration.resource(&change.address.config()) else { return Ok(()) };
+    let mut left = OwedToObject::for_change(walk, change);
     for (block, trigger) in resource.lifecycle.action_triggers.iter().enumerate() {
         let mut events = trigger.events.clone();
-        events.retain(|event| happens(*event, change));
+        events.retain(|event| happens(*event, change) || left.has(*event));
         if events.is_empty() {
             continue;
         }
@@ -100,6 +106,12 @@ async fn triggered_by(
         for event in events {
             let object = if event.is_destroy() { &change.before } else { &change.after };
             for (position, action) in trigger.actions.iter().enumerate() {
+                let caller = Some(Caller::new(object.clone()));
+                let call = Call { caller, ..call_of(walk, &change.address, data, action).await? };
+                let owed = left.take(event, &call.address);
+                if owed.is_none() && !happens(event, change) {
+                    continue;
+                }
                 let triggered = Triggered {
                     resource: change.address.clone(),
                     event,
@@ -107,9 +119,8 @@ async fn triggered_by(
                     position,
                     on_failure: trigger.on_failure,
                     is_conditional: holds.is_none(),
+                    owed,
                 };
-                let caller = Some(Caller::new(object.clone()));
-                let call = Call { caller, ..call_of(walk, &change.address, data, action).await? };
                 call.plan(walk, Cause::Change(triggered)).await?;
             }
         }

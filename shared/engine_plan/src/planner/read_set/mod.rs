@@ -226,8 +226,15 @@ impl<'a> Search<'a> {
         self.existence_of(&address.module);
         self.visit(Reader::ActionExpansion(address.containing()), Steps::new(), Extent::Keys);
         self.visit(Reader::Action(address.clone()), Steps::new(), Extent::Value);
-        // Any other caller is changed by the plan, which then depends on it anyway.
-        if let Cause::Command { caller: Some(caller) } = &invocation.cause {
+        // Any other caller is gone, or is changed by the plan, which then depends on it anyway.
+        let caller = match &invocation.cause {
+            Cause::Command { caller } => caller.as_ref(),
+            Cause::Change(triggered) => {
+                let is_kept = triggered.owed.is_some() && !triggered.event.is_destroy();
+                is_kept.then_some(&triggered.resource)
+            }
+        };
+        if let Some(caller) = caller {
             self.found.entry(caller.clone()).or_default().planned.insert(Steps::new());
         }
     }

@@ -21,7 +21,7 @@ use engine_evaluate::graph::vertex::Vertex;
 use engine_evaluate::graph::{Visit, Walked, walk};
 use engine_model::hashing::{HashMap, HashSet};
 use engine_model::locking::write;
-use engine_model::plan::actions::ActionInvocation;
+use engine_model::plan::actions::{ActionInvocation, Triggered};
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::plan::deferral::Deferral;
 use engine_model::plan::options::PlanOptions;
@@ -234,12 +234,14 @@ impl Pass {
 /// The options with which the plan was made.
 fn options(saved: &SavedPlan) -> PlanOptions {
     let recorded = &saved.options;
+    let triggers = saved.plan.changes.actions.all.iter().filter_map(ActionInvocation::triggered);
     PlanOptions {
         mode: saved.plan.mode,
         targets: recorded.targets.iter().filter_map(|target| target.parse().ok()).collect(),
         excludes: recorded.excludes.iter().filter_map(|target| target.parse().ok()).collect(),
         replace: recorded.replace.iter().filter_map(|address| address.parse().ok()).collect(),
         invoke: invoked(saved.plan.changes.actions.requested()),
+        owed: triggers.filter_map(Triggered::owed_after_moves).collect(),
         deferral: if saved.plan.changes.deferred.is_empty() {
             Deferral::Refused
         } else {

@@ -4,7 +4,7 @@
 use super::messages::not_begun;
 use super::{EstateRecorder, Kind, Mark, Slot, lock};
 use crate::estate::{Swapped, swap_instance};
-use crate::recorder::{Call, CallRefused, NothingMore, RecordError, Step};
+use crate::recorder::{Call, CallRefused, NothingMore, RecordError, Recorder, Step};
 use crate::transaction::{ClaimStatus, MemberProgress, Progress, TransactionError};
 use engine_model::environment::identifiers::hexadecimal;
 use engine_model::hashing::HashMap;
@@ -84,11 +84,12 @@ impl EstateRecorder {
             object.hidden_paths.add(&call.hidden_paths);
             object.is_kept |= call.is_kept;
         }
+        let mut unmarked = None;
         // An instance outside the write set has no claim, so its call is not recorded.
         if call.needs_announcement()
             && let Some(mut claim) = self.own_claim(&slot)
         {
-            let before = claim.clone();
+            unmarked = Some(claim.clone());
             claim.attempt = self.attempt;
             claim.object = call.object.clone();
             claim.action = call.action;
@@ -109,20 +110,37 @@ impl EstateRecorder {
                 claim.put_aside = Some(key.to_string());
             }
             self.write_begin(address, &slot, state, claim).await?;
-            // The lease may have ended during the write, or while this process was suspended.
-            if let Err(nothing_more) = self.lease.may_begin() {
-                let state = (*slot.state).clone();
-                let slot = self.slot(address);
-                // If this write fails, the next invocation looks for the effects of a call that was
-                // never made.
-                if let Err(error) = self.write_begin(address, &slot, state, before).await {
-                    tracing::warn!(%error, "cannot take back the mark of a call");
-                }
-                return Err(nothing_more.into());
+        }
+        if let Err(refusal) = self.owe_following(address, call).await {
+            let state = (*slot.state).clone();
+            // If this write fails, the next invocation looks for the effects of a call that was
+            // never made.
+            if let Some(claim) = unmarked
+                && let Err(error) =
+                    self.write_begin(address, &self.slot(address), state, claim).await
+            {
+                tracing::warn!(%error, "cannot take back the mark of a call");
             }
+            return Err(refusal);
         }
         lock(&self.journal).begin(address, &call.object, call.action, now);
         self.locks.keep(address, guard);
+        Ok(())
+    }
+
+    /// Lists the actions after a call that is marked, and checks that it may still be sent.
+    async fn owe_following(
+        &self,
+        address: &ResourceInstance,
+        call: &Call,
+    ) -> Result<(), CallRefused> {
+        let listed = self.owed.replace(&call.following).await;
+        listed.map_err(|error| not_begun(address, &error).note_outage(&error))?;
+        // The lease may have ended during the writes, or while this process was suspended.
+        if let Err(nothing_more) = self.lease.may_begin() {
+            self.strike_actions(&call.following).await;
+            return Err(nothing_more.into());
+        }
         Ok(())
     }
 

@@ -3,6 +3,7 @@
 use super::{EstateRecorder, lock};
 use crate::recorder::{CallRefused, RecordError};
 use crate::transaction::TransactionError;
+use engine_model::plan::actions::FollowingAction;
 use engine_model::record_format::body::fields::SKIPPED_INVOCATIONS;
 use engine_model::record_format::body::transaction::InvocationStanding;
 use engine_model::record_format::body::{InvocationBody, JournalOutcome};
@@ -23,14 +24,22 @@ impl EstateRecorder {
             skipped.extend_from_slice(ids);
             SKIPPED_INVOCATIONS.write(&mut body.unknown, Some(&skipped));
         });
-        written.await.map(|_| ()).map_err(|error| RecordError::new("Skipped actions could not be recorded", format!(
+        written.await.map(|_| ()).map_err(|error| {
+            let detail = format!(
                 "This update changes nothing, so its actions are skipped, but that could not be \
                  recorded: {error}. Plan and apply again."
-            )))
+            );
+            error.to_record_error("Skipped actions could not be recorded", detail)
+        })
     }
 
-    /// Records that an action begins: one write.
-    pub(super) async fn announce(&self, id: &str, shown: &str) -> Result<(), CallRefused> {
+    /// Records that an action begins: one write, and another if it is owed.
+    pub(super) async fn announce(
+        &self,
+        id: &str,
+        shown: &str,
+        following: Option<&FollowingAction>,
+    ) -> Result<(), CallRefused> {
         self.lease.may_begin()?;
         let now = self.estate.clock.seconds();
         let invocation = InvocationBody {
@@ -43,19 +52,36 @@ impl EstateRecorder {
             body.invocations.insert(id.into(), invocation);
         });
         announced.await.map_err(|error| refused(shown, &error))?;
-        // The lease may have ended during the write, or while this process was suspended.
+        // The mark comes first, so that a crash leaves the action owed or in doubt.
+        if let Some(following) = following
+            && let Err(error) = self.owed.strike(std::slice::from_ref(following)).await
+        {
+            self.take_back(id).await;
+            return Err(refused(shown, &error.into()));
+        }
+        // The lease may have ended during the writes, or while this process was suspended.
         if let Err(nothing_more) = self.lease.may_begin() {
-            // If this write fails, the action stays in doubt.
-            let taken_back = self.lease.change(|body| {
-                body.invocations.remove(id);
-            });
-            if let Err(error) = taken_back.await {
+            if let Some(following) = following
+                && let Err(error) = self.owed.put_back(following).await
+            {
                 tracing::warn!(%error, "the action stays recorded as begun");
+            } else {
+                self.take_back(id).await;
             }
             return Err(nothing_more.into());
         }
         lock(&self.journal).begin_invocation(id, shown, now);
         Ok(())
+    }
+
+    /// Removes the mark of an action that was not started. If that fails, it stays in doubt.
+    async fn take_back(&self, id: &str) {
+        let taken_back = self.lease.change(|body| {
+            body.invocations.remove(id);
+        });
+        if let Err(error) = taken_back.await {
+            tracing::warn!(%error, "the action stays recorded as begun");
+        }
     }
 
     /// Records an action's outcome: one write.
@@ -83,7 +109,7 @@ impl EstateRecorder {
         let now = self.estate.clock.seconds();
         lock(&self.journal).end_invocation(id, &shown, outcome, now);
         written.map(|_| ()).map_err(|error| {
-            RecordError::new(
+            error.to_record_error(
                 "The result of an action could not be recorded",
                 format!(
                     "{shown} finished, but that could not be recorded: {error}. If this apply is \
@@ -95,15 +121,12 @@ impl EstateRecorder {
 }
 
 fn refused(shown: &str, error: &TransactionError) -> CallRefused {
+    let detail = format!(
+        "{shown} was not invoked because its start could not be recorded ({error}). Without that \
+         record, a crash would leave no trace of it."
+    );
     match error {
         TransactionError::TakenOver { .. } => crate::recorder::NothingMore::TakenOver.into(),
-        error => RecordError::new(
-            "An action was not started",
-            format!(
-                "{shown} was not invoked because its start could not be recorded ({error}). \
-                 Without that record, a crash would leave no trace of it."
-            ),
-        )
-        .into(),
+        error => error.to_record_error("An action was not started", detail).into(),
     }
 }

@@ -5,6 +5,7 @@ mod invocations;
 mod journal;
 mod known_records;
 mod messages;
+mod owed_actions;
 mod writing;
 
 use crate::estate::{Estate, EstateError, EstateHeader, EstateReading, RecordFacts};
@@ -17,6 +18,7 @@ use claims::InstanceLocks;
 use engine_model::checks::CheckResults;
 use engine_model::environment::identifiers::PlanId;
 use engine_model::hashing::HashMap;
+use engine_model::plan::actions::FollowingAction;
 use engine_model::record_format::body::fields::RecordedDefinition;
 use engine_model::record_format::body::transaction::InvocationStanding;
 use engine_model::record_format::body::{
@@ -25,6 +27,7 @@ use engine_model::record_format::body::{
 };
 use engine_model::state::{InstanceState, OutputState, Revision, State};
 use journal::Journal;
+use owed_actions::OwedActionList;
 use records::{Key, Version};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -63,6 +66,7 @@ pub struct EstateRecorder {
     header: Mutex<Option<EstateHeader>>,
     renames: Mutex<BTreeMap<ResourceInstance, ResourceInstance>>,
     journal: Mutex<Journal>,
+    owed: OwedActionList,
 }
 
 pub(crate) struct RecorderStart<'a> {
@@ -136,6 +140,7 @@ impl EstateRecorder {
             header: Mutex::default(),
             renames: Mutex::new(reading.renames()),
             journal: Mutex::default(),
+            owed: OwedActionList::new(estate.clone(), start.plan.clone(), written_by.run.clone()),
             estate,
             written_by,
             spill,
@@ -199,8 +204,19 @@ impl Recorder for EstateRecorder {
         self.standing_of(id).await
     }
 
-    async fn begin_invocation(&self, id: &str, shown: &str) -> Result<(), CallRefused> {
-        self.announce(id, shown).await
+    async fn begin_invocation(
+        &self,
+        id: &str,
+        shown: &str,
+        following: Option<&FollowingAction>,
+    ) -> Result<(), CallRefused> {
+        self.announce(id, shown, following).await
+    }
+
+    async fn strike_actions(&self, actions: &[FollowingAction]) {
+        if let Err(error) = self.owed.strike(actions).await {
+            tracing::warn!(%error, "actions that were not to be invoked stay listed as owed");
+        }
     }
 
     async fn end_invocation(
@@ -385,9 +401,11 @@ impl Recorder for EstateRecorder {
             return Ok(());
         }
         let version = known_checks.version.clone().unwrap_or_default();
-        self.estate.write_checks(checks, &version, &self.written_by).await.map_err(|error| RecordError::new("The check results could not be recorded", format!(
+        self.estate.write_checks(checks, &version, &self.written_by).await.map_err(|error| {
+            RecordError::new("The check results could not be recorded", format!(
                 "{error}. Everything else is recorded; the next apply evaluates the checks again."
-            )))
+            )).note_outage(&error)
+        })
     }
 }
 

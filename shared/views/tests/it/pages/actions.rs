@@ -28,6 +28,7 @@ fn triggered() -> Cause {
         position: 0,
         on_failure,
         is_conditional: false,
+        owed: None,
     })
 }
 

@@ -178,6 +178,29 @@ fn an_action_may_refer_to_a_dependent() {
     assert_eq!(done(&estate), calls.map(|call| format!("{call} finished")));
 }
 
+#[test]
+fn an_action_before_a_replacement_may_refer_to_a_replaced_dependency() {
+    let trigger = "events = [before_create]\n actions = [action.test_act.act]";
+    // The action uses a value that is unknown, known, or passed on by an unchanged resource.
+    for used in ["test_thing.base.id", "test_thing.base.kind", "terraform_data.between.output"] {
+        let text = |kind: &str| {
+            let made = triggered("kind = test_thing.base.id", trigger, &format!("name = {used}"));
+            format!(
+                "{made}\nresource \"test_thing\" \"base\" {{\n name = \"base\"\n kind = \"{kind}\"\n}}\n\
+                 resource \"terraform_data\" \"between\" {{\n input = test_thing.base.name\n}}\n"
+            )
+        };
+        let estate = Estate::new(&text("old"));
+        applied(&estate);
+        estate.configure(&text("new"));
+        applied(&estate);
+        let calls = done(&estate);
+        let verbs: Vec<&str> =
+            calls[3..].iter().filter_map(|call| call.split(' ').next()).collect();
+        assert_eq!(verbs, ["delete", "delete", "create", "invoke", "create"], "{used}: {calls:?}");
+    }
+}
+
 const DEPENDENT: &str = r#"
 resource "test_thing" "dependent" {
   name = "dependent of ${test_thing.made.name}"

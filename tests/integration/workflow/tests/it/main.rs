@@ -34,6 +34,7 @@ mod newer_functions;
 mod older_plans;
 mod opentofu;
 mod overtaken;
+mod owed_actions;
 mod pace;
 mod partial_results;
 mod programs;

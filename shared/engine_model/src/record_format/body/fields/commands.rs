@@ -1,7 +1,8 @@
-//! The commands around an estate's applies that have not finished. This outlives the transactions
-//! that have left them.
+//! The commands and actions that an estate's applies have not finished. This outlives the
+//! transactions that have left them.
 
 use crate::environment::identifiers::{PlanId, RunId};
+use crate::plan::actions::OwedAction;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -61,10 +62,22 @@ impl UnfinishedCommand {
     }
 }
 
-/// The estate's unfinished commands, and the one transaction that may change their list.
+/// An owed action in the estate's list.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ListedAction {
+    pub owed: OwedAction,
+    /// The one transaction that may invoke the action.
+    pub holder: PlanId,
+}
+
+/// The work that applies have left to later plans.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CommandsRecord {
-    /// The last plan with commands to pass its checks.
+    /// The one transaction that may change `unfinished`: the last plan with commands to pass its
+    /// checks, or else the first that has listed an action.
     pub holder: PlanId,
     pub unfinished: Vec<UnfinishedCommand>,
+    /// Each has its own holder, so that independent plans with actions can apply at the same time.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub actions: Vec<ListedAction>,
 }

@@ -22,7 +22,9 @@ mod updating;
 
 pub use applied_commits::{AppliedCommits, CommitApply};
 pub use call::{CreateIntent, IntendedValues, SavedFor};
-pub use commands::{CommandId, CommandMoment, CommandsRecord, Unfinished, UnfinishedCommand};
+pub use commands::{
+    CommandId, CommandMoment, CommandsRecord, ListedAction, Unfinished, UnfinishedCommand,
+};
 pub use doubt::{Candidate, Caution, DoubtDetails};
 pub use drift::{ObjectDrift, ValueDrift};
 pub use existing_objects::ExistingObjects;
@@ -119,7 +121,7 @@ fields! { unreadable_in_estate:
     APPLIED_COMMITS: AppliedCommits = "applied_commits", Essential,
         "a plan that was saved earlier can undo a later commit, so discard such plans";
     COMMANDS: CommandsRecord = "commands", Essential,
-        "no run repeats a command that has failed after an apply, so run it yourself";
+        "no run makes up for the commands and actions that are owed, so run them yourself";
     DURATIONS: RecordedDurations = "durations", Optional,
         "the durations of calls are estimated as for a new estate";
 }
