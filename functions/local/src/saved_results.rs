@@ -9,6 +9,7 @@ use crate::{waiting, working_directory};
 use backends::RunError;
 use backends::git::GitError;
 use engine_model::environment::identifiers::PlanId;
+use engine_model::record_format::body::ObjectBody;
 use engine_model::record_format::key::{MAX_SEGMENT, encode};
 use engine_transaction::estate::{Estate, SavedResult, SavedResultStatus};
 use engine_transaction::transaction::Spill;
@@ -16,24 +17,28 @@ use handlers::apply::{ApplyOutcome, store_outage};
 use handlers::state_edits::adopt::adopt_file;
 use language::diagnostics::Diagnostic;
 use language::files::own::UNRECORDED;
-use records::{Key, Opening};
+use records::{Key, Opening, StoreError};
+use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Mutex, PoisonError};
 use values::address::ResourceInstance;
-use values::quote::shell_quoted;
+use values::quote::{quoted, shell_quoted};
 use values::remedy::PLUMB;
 
 /// Writes each result to a file in a folder that Git ignores. Only the owner may read the files.
 pub(crate) struct ResultFolder {
     path: PathBuf,
     saved: AtomicUsize,
+    /// The instances whose results could not be saved, each with its object's ID if that is known.
+    unsaved: Mutex<BTreeSet<String>>,
 }
 
 impl ResultFolder {
     pub(crate) fn in_directory(directory: &Path) -> ResultFolder {
         let path = directory.join(format!("{UNRECORDED}results"));
-        ResultFolder { path, saved: AtomicUsize::new(0) }
+        ResultFolder { path, saved: AtomicUsize::new(0), unsaved: Mutex::default() }
     }
 
     fn save(&self, key: &Key, body: &[u8]) -> io::Result<String> {
@@ -54,21 +59,31 @@ impl ResultFolder {
         Ok(path.display().to_string())
     }
 
-    /// Reports the loss of the store in one error. Errors about unsaved results stay.
+    /// Reports the loss of the store in one error.
     pub(crate) fn summarize_outage(&self, outcome: &mut ApplyOutcome) {
         let Some(cause) = store_outage(outcome) else { return };
-        let results = match self.saved.load(Ordering::Relaxed) {
-            0 => String::new(),
-            count => format!(
-                " Results that could not be recorded ({count}) are saved in {}, and the next \
-                 apply in this directory records them. Keep that folder until then.",
-                self.path.display()
-            ),
+        // A store on a file system has neither a session nor a lease that outlasts the process.
+        let advice = if matches!(cause, StoreError::Io { .. }) {
+            "When the records can be written again, repeat this command."
+        } else {
+            "If your session has expired, sign in again. When the records can be written, repeat \
+             this command with `-lock-timeout=5m`, which waits for this apply's lease to end."
         };
-        let detail = format!(
-            "{cause}\n\nThe apply has stopped.{results} If your session has expired, sign in again. \
-             Then run `{PLUMB} apply`, or repeat this command."
-        );
+        let mut detail = format!("{cause}\n\nThe apply has stopped. {advice}");
+        let saved = self.saved.load(Ordering::Relaxed);
+        if saved > 0 {
+            detail += &format!(
+                "\n\nResults that could not be recorded ({saved}) are saved in {}, and the next \
+                 `{PLUMB} apply` in this directory records them. Keep that folder until then.",
+                self.path.display()
+            );
+        }
+        let unsaved = self.unsaved.lock().unwrap_or_else(PoisonError::into_inner);
+        if !unsaved.is_empty() {
+            detail += "\n\nThese results could not be saved in a file either. The next apply \
+                       finds out what the calls did, or asks you:\n";
+            detail.extend(unsaved.iter().map(|result| format!("\n  - {result}")));
+        }
         let error = Diagnostic::error("The records can no longer be written", detail);
         let others = outcome.diagnostics.iter().filter(|other| !is_expired_session(other)).cloned();
         outcome.diagnostics = [error].into_iter().chain(others).collect();
@@ -112,6 +127,12 @@ impl Spill for ResultFolder {
         let result = self.save(key, body);
         if result.is_ok() {
             self.saved.fetch_add(1, Ordering::Relaxed);
+        } else if let Some(SavedResult { body, .. }) = SavedResult::parse(body) {
+            let name = match body.object.as_ref().and_then(ObjectBody::shown_id) {
+                Some(id) => format!("{} (ID {})", body.address, quoted(&id)),
+                None => body.address,
+            };
+            self.unsaved.lock().unwrap_or_else(PoisonError::into_inner).insert(name);
         }
         result
     }

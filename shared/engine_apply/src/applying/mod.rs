@@ -274,8 +274,8 @@ impl ApplyWalk {
                 let detail = format!(
                     "The results of timestamp() and uuid() must stay the same if this apply is resumed, but the transaction could not be written: {error}. The changes that use them were skipped. Plan and apply again."
                 );
-                self.context
-                    .report([Diagnostic::error("Could not store generated values", detail)]);
+                let unstored = error.to_record_error("Could not store generated values", detail);
+                self.context.report([Diagnostic::from(unstored)]);
             }
         }
         false

@@ -136,6 +136,14 @@ impl ObjectBody {
             && self.id_or_identity().is_some_and(|id| Some(id) == other.id_or_identity())
     }
 
+    /// Its `id`, unless the object has hidden values, which the `id` may contain.
+    pub fn shown_id(&self) -> Option<String> {
+        if !self.sensitive_paths.is_empty() || !self.concealed_paths.is_empty() {
+            return None;
+        }
+        Some(self.id_or_identity()?.as_str()?.to_owned())
+    }
+
     fn id_or_identity(&self) -> Option<serde_json::Value> {
         let values = crate::stored_json::parse(self.values.get()).ok()?;
         match values.get("id") {

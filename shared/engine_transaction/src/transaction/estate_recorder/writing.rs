@@ -182,7 +182,7 @@ impl EstateRecorder {
                 let saved_for = SavedFor { key: key.to_string(), version: expected.clone() };
                 SAVED_FOR.write(&mut body.unknown, Some(&saved_for));
                 let content = encode(&key, &body).unwrap_or(encoded);
-                Err(self.spilled(address, &key, &content, error))
+                Err(self.spilled(address, &key, &content, error, Trace::Claim))
             }
         }
     }
@@ -291,11 +291,11 @@ impl EstateRecorder {
                 self.settle(address, JournalOutcome::Unrecorded);
                 let error =
                     StoreError::Conflict { key: key.clone(), expected, actual: Version::absent() };
-                Err(self.spilled(address, &key, &encoded, error))
+                Err(self.spilled(address, &key, &encoded, error, Trace::None))
             }
             Err(error) => {
                 self.settle(address, JournalOutcome::Unrecorded);
-                Err(self.spilled(address, &key, &encoded, error))
+                Err(self.spilled(address, &key, &encoded, error, Trace::None))
             }
         }
     }
@@ -307,34 +307,47 @@ impl EstateRecorder {
         key: &Key,
         body: &Bytes,
         error: StoreError,
+        trace: Trace,
     ) -> RecordError {
-        let kept = self.spill.as_ref().map(|spill| spill.keep(key, body));
-        let is_saved = matches!(kept, Some(Ok(_)));
-        let whereabouts = match kept {
-            Some(Ok(location)) => format!(
-                "The result was saved to {location}. Once the store is writable, `{PLUMB} apply` in \
-                 this directory records it. Elsewhere, first run `{PLUMB} adopt {quoted} -from={}`.",
-                shell_quoted(&location),
-                quoted = shell_quoted(&address)
-            ),
-            Some(Err(io)) => format!(
-                "It could not be saved to a file either ({io}). The object exists but is not \
-                 recorded: note its ID, and run `{PLUMB} import {quoted} ID` once the store is \
-                 writable.",
-                quoted = shell_quoted(&address)
-            ),
-            None => format!(
-                "The object exists but is not recorded: note its ID, and run `{PLUMB} import \
-                 {quoted} ID` once the store is writable.",
-                quoted = shell_quoted(&address)
-            ),
+        let summary = format!("The result for {address} could not be recorded");
+        let quoted = shell_quoted(&address);
+        let unsaved = match self.spill.as_ref().map(|spill| spill.keep(key, body)) {
+            Some(Ok(location)) => {
+                let detail = format!(
+                    "{error}. The result was saved to {location}. Once the store is writable, `{PLUMB} apply` in \
+                     this directory records it. Elsewhere, first run `{PLUMB} adopt {quoted} -from={}`.",
+                    shell_quoted(&location),
+                );
+                return RecordError::new(summary, detail).note_outage(&error.into());
+            }
+            Some(Err(io)) => format!("{error}. It could not be saved to a file either ({io})."),
+            None => format!("{error}."),
         };
-        let reported = RecordError::new(
-            format!("The result for {address} could not be recorded"),
-            format!("{error}. {whereabouts}"),
-        );
-        if is_saved { reported.note_outage(&error.into()) } else { reported }
+        match trace {
+            Trace::Claim => {
+                let detail = format!(
+                    "{unsaved} Once the store is writable, the next apply finds out what the call did, or asks you."
+                );
+                RecordError::new(summary, detail).note_outage(&error.into())
+            }
+            Trace::None => {
+                let detail = format!(
+                    "{unsaved} The object exists but is not recorded: note its ID, and run `{PLUMB} import \
+                     {quoted} ID` once the store is writable."
+                );
+                RecordError::new(summary, detail)
+            }
+        }
     }
+}
+
+/// What the records show of a call whose result cannot be written.
+#[derive(Clone, Copy)]
+enum Trace {
+    /// Its claim is open, so the next apply settles it as after a crash.
+    Claim,
+    /// Another run has replaced the claim.
+    None,
 }
 
 /// Leaves a record to another run. That is an error if the object may then lack a new protection.

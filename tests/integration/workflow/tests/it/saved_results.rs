@@ -14,11 +14,17 @@ fn after_outage() -> (Estate, RunOutput) {
 
 /// The same, with further arguments for the second create.
 fn after_outage_with(arguments: &str) -> (Estate, RunOutput) {
+    after_outage_in(arguments, |_| {})
+}
+
+/// The same, in a directory that `prepare` has changed.
+fn after_outage_in(arguments: &str, prepare: impl FnOnce(&Estate)) -> (Estate, RunOutput) {
     let thing = |name: &str, rest: &str| {
         format!("resource \"test_thing\" \"{name}\" {{\n  name = \"{name}\"\n  {rest}\n}}\n")
     };
     let things = [thing("a", ""), thing("b", arguments), thing("c", "depends_on = [test_thing.a]")];
     let estate = Estate::new(&things.concat());
+    prepare(&estate);
     let held = ["a", "b"].map(|name| estate.world().hold(name).unwrap());
     let apply = estate.start(APPLY);
     for name in ["a", "b"] {
@@ -62,6 +68,34 @@ fn one_error_and_one_more_apply() {
     assert!(output.printed().contains("Apply complete"), "{}", output.printed());
     assert_eq!((estate.things().len(), estate.recorded().len()), (3, 3));
     assert!(!estate.path().join(FOLDER).exists());
+}
+
+#[test]
+fn results_that_cannot_be_saved_either_are_named_in_the_one_error() {
+    let (estate, output) = after_outage_in("", |estate| estate.write(FOLDER, "no folder"));
+    let ids = ["a", "b"].map(|name| estate.thing(name)["id"].as_str().unwrap().to_owned());
+    let named = format!("test_thing.a (ID \"{}\")", ids[0]);
+    output.assert_failed(&["can no longer be written", &named, "repeat this command"]);
+    assert_eq!(output.printed().matches("Error: ").count(), 1, "{}", output.printed());
+    assert!(!output.flat().contains("session"), "{}", output.printed());
+
+    estate.run(APPLY).assert_failed(&["plumb adopt 'test_thing.a'"]);
+    estate.succeed(&["adopt", "test_thing.a", &ids[0]]);
+    estate.succeed(&["adopt", "test_thing.b", &ids[1]]);
+    estate.succeed(APPLY);
+    assert_eq!((estate.things().len(), estate.recorded().len()), (3, 3));
+}
+
+#[test]
+fn the_action_after_a_saved_result_is_owed() {
+    let trigger = "lifecycle {\n action_trigger {\n events = [after_create]\n actions = [action.test_act.act]\n }\n }";
+    let action = "action \"test_act\" \"act\" {\n config {\n name = \"act\"\n }\n}\n";
+    let (estate, output) = after_outage_in(trigger, |estate| estate.write("action.tf", action));
+    assert_eq!(output.printed().matches("Error: ").count(), 1, "{}", output.printed());
+    assert_eq!(estate.started("invoke"), 0);
+    estate.succeed(APPLY);
+    assert_eq!(estate.started("invoke"), 1);
+    estate.assert_settled();
 }
 
 #[test]
