@@ -6,6 +6,7 @@ use crate::policy_table::PolicyTable;
 use crate::tables::{Approvals, Refresh};
 use crate::workspace::WorkspaceName;
 use engine_model::record_format::key::EstateName;
+use engine_model::turns::TurnPolicy;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -49,8 +50,8 @@ pub struct EstateTable {
     pub prepare: Option<String>,
     /// Whether the directory is a Terragrunt unit.
     pub terragrunt: bool,
-    /// Whether its applies run one at a time.
-    pub take_turns: bool,
+    /// Which of its applies run one at a time.
+    pub take_turns: TurnPolicy,
 }
 
 impl EstateTable {
@@ -134,7 +135,8 @@ pub struct Entry {
     mirror: Option<MirrorTable>,
     /// Overrides `plans.refresh`.
     refresh: Option<Refresh>,
-    /// Whether its applies run [one at a time](docs/concepts/plans.md#turns).
+    /// Whether its applies run [one at a time](docs/concepts/plans.md#turns). By default, that
+    /// depends on the providers that a plan uses.
     take_turns: Option<bool>,
 }
 
@@ -235,7 +237,7 @@ impl Entry {
             policy: self.policy,
             mirror: self.mirror,
             refresh: self.refresh,
-            take_turns: self.take_turns.unwrap_or_default(),
+            take_turns: TurnPolicy::from_setting(self.take_turns),
         })
     }
 }

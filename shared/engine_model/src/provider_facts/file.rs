@@ -38,6 +38,8 @@ pub struct ProviderFacts {
     pub(crate) slow_cases: Vec<SlowCase>,
     pub(crate) waits: Vec<Wait>,
     pub(crate) parents: Parents,
+    /// Whether no other type edits a parent, so that applies need not run one at a time.
+    pub(crate) lists_all_parents: bool,
     pub(super) set_by_service: Option<Vec<ServiceValues>>,
     /// Whether every create returns the object as a read would.
     pub(super) creates_read_back: bool,

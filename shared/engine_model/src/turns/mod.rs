@@ -1,9 +1,13 @@
 //! Which turns a provider call needs.
 //!
 //! Some resource types read their parent, change it and write it back. A provider guards that only
-//! inside its own process, so the applies of an estate take turns for such calls.
+//! inside its own process, so the applies of an estate take turns for such calls. If those types
+//! are not known for a provider, whole applies take turns.
 
+use crate::durations::has_remote_effects;
 use crate::environment::clock::moment;
+use crate::plan::Plan;
+use crate::plan::changes::Action;
 use crate::provider_facts::ProviderFacts;
 use crate::record_format::body::TurnBody;
 use sha2::{Digest, Sha256};
@@ -15,7 +19,7 @@ use values::address::{ProviderAddress, ResourceInstance};
 /// The subject of a turn. A call takes its turns in the order of this type.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Turn {
-    /// The whole estate, if its applies take turns. A transaction holds it until it ends.
+    /// The whole estate. A transaction that [needs it](TurnPolicy) holds it until it ends.
     Estate,
     /// One parent, by a digest of its type and ID. An invocation holds it during a call.
     Parent([u8; 32]),
@@ -39,6 +43,38 @@ impl Turn {
             }
         }
     }
+}
+
+/// Which applies of an estate take its turn, and so run one at a time.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum TurnPolicy {
+    /// Those that [may edit an unknown parent](may_edit_unknown_parent).
+    #[default]
+    ByProviders,
+    Always,
+    Never,
+}
+
+impl TurnPolicy {
+    /// The policy for a value of `take_turns`.
+    pub fn from_setting(take_turns: Option<bool>) -> TurnPolicy {
+        match take_turns {
+            None => TurnPolicy::ByProviders,
+            Some(true) => TurnPolicy::Always,
+            Some(false) => TurnPolicy::Never,
+        }
+    }
+}
+
+/// Whether a plan changes a remote object through a provider whose parents are not all known.
+pub fn may_edit_unknown_parent(plan: &Plan) -> bool {
+    let changes = plan
+        .effective_changes()
+        .filter(|change| !matches!(change.action, Action::NoOp | Action::Read | Action::Forget));
+    let invoked = plan.changes.actions.all.iter().map(|invocation| &invocation.provider.provider);
+    changes.map(|change| &change.provider.provider).chain(invoked).any(|provider| {
+        has_remote_effects(provider) && !ProviderFacts::for_provider(provider).lists_all_parents
+    })
 }
 
 /// Whether calls for a resource type may need the turn of a parent.
@@ -86,7 +122,7 @@ impl fmt::Display for TakenTurn {
         write!(f, "run {run} by {principal} (plan {plan}) ")?;
         match (self.free_from, self.turn) {
             (Some(time), _) => write!(f, "may have a call in flight until {}", moment(time)),
-            (None, Turn::Estate) => f.write_str("is applying, and this estate sets take_turns"),
+            (None, Turn::Estate) => f.write_str("is applying, and these applies take turns"),
             (None, Turn::Parent(_)) => f.write_str("is changing the same remote object"),
             (None, Turn::Finishing(_)) => f.write_str("is finishing its create"),
         }

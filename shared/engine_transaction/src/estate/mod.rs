@@ -55,6 +55,7 @@ use engine_model::environment::random::Random;
 use engine_model::record_format::body::{BodyError, Seal};
 use engine_model::record_format::key::{EstateKeys, EstateName};
 use engine_model::state::backend_location::BackendLocation;
+use engine_model::turns::TurnPolicy;
 use reading::OnDamage;
 use records::{ArtifactStore, Key, RecordStore, StoreError};
 use std::sync::Arc;
@@ -168,7 +169,7 @@ pub struct Estate {
     on_damage: OnDamage,
     pub(crate) commit: Option<CommitSource>,
     pub(crate) renews_leases: bool,
-    pub(crate) takes_turns: bool,
+    pub(crate) turn_policy: TurnPolicy,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) random: Arc<dyn Random>,
     /// Serializes checks of whether a transaction is alive. A check briefly takes the transaction's
@@ -202,7 +203,7 @@ impl Estate {
             on_damage: OnDamage::Fail,
             commit: None,
             renews_leases: false,
-            takes_turns: false,
+            turn_policy: TurnPolicy::default(),
             clock,
             random,
             liveness_check: Arc::default(),
@@ -252,10 +253,10 @@ impl Estate {
     pub fn with_renewed_leases(self) -> Estate {
         Estate { renews_leases: true, ..self }
     }
-    /// Sets whether its applies run one at a time.
+    /// Sets which of its applies run one at a time.
     #[must_use]
-    pub fn taking_turns(self, takes_turns: bool) -> Estate {
-        Estate { takes_turns, ..self }
+    pub fn taking_turns(self, turn_policy: TurnPolicy) -> Estate {
+        Estate { turn_policy, ..self }
     }
     /// Its name.
     pub fn name(&self) -> &EstateName {

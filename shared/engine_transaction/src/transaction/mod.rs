@@ -69,6 +69,7 @@ use engine_model::record_format::body::{
     FORMAT, JournalBody, Phase, TransactionBody, WrittenBy, encode,
 };
 use engine_model::transaction_config::TransactionConfig;
+use engine_model::turns::TurnPolicy;
 use estate_recorder::RecorderStart;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -98,6 +99,8 @@ pub struct TransactionRequest {
     pub terms: TransactionConfig,
     /// The plan's commit, which is listed with the write that joins the estate's list.
     pub commit: Option<AppliedCommit>,
+    /// Whether the plan needs the estate's turn, unless a setting says otherwise.
+    pub may_edit_unknown_parent: bool,
 }
 
 /// A transaction of which this invocation holds the lease.
@@ -181,8 +184,14 @@ impl Transaction {
                 }
             })
             .await?;
+        let includes_estate = match estate.turn_policy {
+            TurnPolicy::ByProviders => request.may_edit_unknown_parent,
+            TurnPolicy::Always => true,
+            TurnPolicy::Never => false,
+        };
+        let lineage = header.lineage.0.to_string();
         let turns =
-            Turns::new(estate, header.lineage.0.to_string(), lease.clone(), request.terms).await;
+            Turns::new(estate, lineage, lease.clone(), request.terms, includes_estate).await;
         let transaction = Transaction {
             estate: estate.clone(),
             plan,

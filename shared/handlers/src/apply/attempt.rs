@@ -23,6 +23,7 @@ use engine_model::environment::stop::StopCause;
 use engine_model::plan::{Plan, PlanMode};
 use engine_model::record_format::body::UNSAVED;
 use engine_model::saved_plan::{PlannedCommit, SavedPlan};
+use engine_model::turns::may_edit_unknown_parent;
 use engine_model::verdict::{RejectCode, Stage, Verdict};
 use engine_plan::planner::fresh_inputs::ProviderInputs;
 use engine_plan::validation::Replanning;
@@ -116,6 +117,7 @@ impl<'a> Attempt<'a> {
             deadline: parameters.deadline,
             terms: context.terms,
             commit: AppliedCommit::from_plan(&saved),
+            may_edit_unknown_parent: may_edit_unknown_parent(&saved.plan),
         };
         let plan = Arc::new(with_ephemeral(&saved, parameters.ephemeral.clone()).into_owned());
         // The history names the commit that was planned, whichever one is checked out now.

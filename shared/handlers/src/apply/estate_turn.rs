@@ -1,4 +1,4 @@
-//! Makes an apply wait for the one before it, if the estate's applies take turns.
+//! Makes an apply wait for the one before it, if it needs the estate's turn.
 
 use crate::context::OperationContext;
 use crate::validate::require_uninterrupted;
@@ -11,7 +11,7 @@ use values::remedy::Remedy;
 
 /// How an apply got the estate's turn.
 pub(super) enum EstateTurn {
-    /// No other apply has run since planning began, or the estate's applies take no turns.
+    /// No other apply has run since planning began, or this one does not need the turn.
     AtOnce,
     /// Another apply may have changed remote objects since the plan read them.
     AfterAnother,

@@ -156,6 +156,7 @@ impl Editor<'_> {
             deadline: None,
             terms: self.terms,
             commit: None,
+            may_edit_unknown_parent: false,
         };
         match Transaction::begin(self.estate, request).await? {
             Begun::Undecided(transaction) => Ok(*transaction),

@@ -89,6 +89,7 @@ test_thing = "1s"
 
 [estates.shared]
 directory = "."
+take_turns = false
 """
 
 DIRECTORY = """

@@ -14,6 +14,7 @@ use engine_model::environment::random::Random;
 use engine_model::environment::stop::Stop;
 use engine_model::record_format::key::EstateName;
 use engine_model::transaction_config::TransactionConfig;
+use engine_model::turns::TurnPolicy;
 use engine_transaction::estate::Estate;
 use handlers::OperationContext;
 use jiff::{SignedDuration, Timestamp};
@@ -72,6 +73,8 @@ pub struct ProcessConfig {
     pub parallelism: usize,
     /// The configured estimates of provider calls.
     pub durations: DurationSettings,
+    /// Which applies run one at a time.
+    pub turns: TurnPolicy,
 }
 
 /// The context in which a simulated process runs operations.
@@ -90,7 +93,7 @@ pub fn new_context(
     let store = SimulatedStore::new(scheduler.clone(), process, process_config.bulk_read);
     let name = EstateName::new("e").map_err(|_| StoreError::RootMissing { root: "e".into() })?;
     let estate = Estate::open(Arc::new(store.clone()), "", name, clock.clone(), random.clone())?;
-    let estate = estate.with_artifacts(Arc::new(store));
+    let estate = estate.with_artifacts(Arc::new(store)).taking_turns(process_config.turns);
     let providers = simulated_providers(scheduler.clone(), process, plan, random.clone());
     let environment = Environment {
         files: Arc::new(files),

@@ -14,6 +14,7 @@ use crate::thing::{NAMED, THING};
 use crate::trace::Trace;
 use crate::world::{Times, World};
 use engine_model::transaction_config::TransactionConfig;
+use engine_model::turns::TurnPolicy;
 use records::BulkRead;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -92,8 +93,10 @@ impl Simulation {
             .into_iter()
             .filter_map(|(ty, seconds)| Some((ty.to_owned(), Duration::from_secs(seconds?))))
             .collect();
+        // Most seeds let applies overlap, as those of an exempt provider do.
+        let turns = if self.seed % 7 == 6 { TurnPolicy::ByProviders } else { TurnPolicy::Never };
         let process_config =
-            ProcessConfig { terms, bulk_read, parallelism: 1 + dice.below(4), durations };
+            ProcessConfig { terms, bulk_read, parallelism: 1 + dice.below(4), durations, turns };
         let trace = Trace::new(self.traced);
         let scheduler = Scheduler::new(world, faults, dice.fork(), trace);
         let scenario = Scenario::new(scheduler.clone(), process_config, focus, terms.plan_expiry);

@@ -112,6 +112,7 @@ pub fn request(plan: &str, run: &str) -> TransactionRequest {
         deadline: None,
         terms: TransactionConfig::default(),
         commit: None,
+        may_edit_unknown_parent: false,
     }
 }
 

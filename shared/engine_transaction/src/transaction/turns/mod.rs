@@ -30,6 +30,7 @@ const CLEANUP_INTERVAL: i64 = 30;
 pub struct Turns {
     stored: StoredTurns,
     lease: Arc<Lease>,
+    includes_estate: bool,
     slots: Mutex<BTreeMap<Key, Arc<Slot>>>,
     next_cleanup: AtomicI64,
     has_waited: AtomicBool,
@@ -85,6 +86,7 @@ impl Turns {
         lineage: String,
         lease: Arc<Lease>,
         config: TransactionConfig,
+        includes_estate: bool,
     ) -> Turns {
         let TransactionBody { write_id, plan, attempt, run, principal, .. } = lease.body().await;
         let own_body =
@@ -92,6 +94,7 @@ impl Turns {
         Turns {
             stored: StoredTurns { estate: estate.clone(), config, lineage, own: own_body },
             lease,
+            includes_estate,
             slots: Mutex::default(),
             next_cleanup: AtomicI64::new(estate.now() + CLEANUP_INTERVAL),
             has_waited: AtomicBool::new(false),
@@ -106,9 +109,9 @@ impl Turns {
         self.slots().entry(key.clone()).or_default().clone()
     }
 
-    /// Whether the estate's whole applies take turns.
+    /// Whether this transaction takes the estate's turn.
     pub fn includes_estate(&self) -> bool {
-        self.stored.estate.takes_turns
+        self.includes_estate
     }
 
     /// Whether no other transaction has been active since planning began. Planning takes no turn.
@@ -137,7 +140,7 @@ impl Turns {
         self.has_waited.load(Ordering::SeqCst)
     }
 
-    /// Takes the turns of these parents, and the estate's if its applies take turns. Check the
+    /// Takes the turns of these parents, and the estate's if this transaction needs it. Check the
     /// lease between this and the call.
     ///
     /// # Errors
@@ -166,7 +169,7 @@ impl Turns {
         Ok(Ok(held))
     }
 
-    /// Takes the estate's turn until the transaction ends, if its applies take turns. Returns the
+    /// Takes the estate's turn until the transaction ends, if it needs that. Returns the
     /// other holder if there is one.
     ///
     /// # Errors

@@ -167,7 +167,7 @@ fn a_cancelled_finishing_update_needs_no_person() {
 
 #[test]
 fn a_create_is_left_to_its_living_finisher() {
-    let estate = half_made();
+    let estate = half_made().without_turns();
     let finisher = start_tagging(&estate, TAKE_OVER);
     // The object looks complete, but the update may have more requests to send.
     estate.run_with(TAKE_OVER, &[IDENTITY]).assert_failed(&["is finishing its create"]);

@@ -38,8 +38,22 @@ fn assert_seen(estate: &Estate) {
 }
 
 #[test]
-fn plans_that_do_not_touch_apply_at_once() {
+fn by_default_the_applies_of_an_unknown_provider_take_turns() {
     let estate = with_two_plans();
+    let held = estate.world().hold("first").unwrap();
+    let first = estate.start(&["apply", "first.bin"]);
+    eventually("the first is at work", || estate.position("update", "first", "started").is_some());
+    estate.run(&["apply", "-deadline=10m", "second.bin"]).assert_failed(&["(busy)", "take turns"]);
+    let second = estate.start(&["apply", "second.bin"]);
+    drop(held);
+    for output in [first, second].map(RunOutput::from_child) {
+        assert!(output.status.success(), "{}", output.printed());
+    }
+}
+
+#[test]
+fn plans_that_do_not_touch_apply_at_once() {
+    let estate = with_two_plans().without_turns();
     let held = estate.world().hold("first").unwrap();
     let first = estate.start(&["apply", "first.bin"]);
     eventually("the first is at work", || estate.position("update", "first", "started").is_some());
@@ -77,7 +91,8 @@ resource "test_thing" "slow" {
   name  = "slow-${count.index}"
 }
 "#,
-    );
+    )
+    .without_turns();
     estate.succeed(&["plan", "-out=first.bin"]);
     estate.succeed(&["plan", "-out=second.bin"]);
     let held = ["slow-0", "slow-1", "slow-2"].map(|name| estate.world().hold(name).unwrap());

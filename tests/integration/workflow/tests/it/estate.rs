@@ -95,6 +95,12 @@ impl Estate {
         Estate { has_facts: true, ..Estate::new(configuration) }
     }
 
+    /// Lets applies overlap. Those of the test provider otherwise take turns.
+    pub(crate) fn without_turns(self) -> Estate {
+        self.write("plumb.toml", "[estates.default]\ndirectory = \".\"\ntake_turns = false\n");
+        self
+    }
+
     pub(crate) fn take_provider_from(&self, folder: &Path) {
         let overrides = format!(
             "provider_installation {{\n  dev_overrides {{\n    \"plumbline/test\" = {folder:?}\n  }}\n  direct {{}}\n}}\n"

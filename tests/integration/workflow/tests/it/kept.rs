@@ -317,7 +317,7 @@ fn a_protection_outlasts_another_runs_refresh() {
 
 #[test]
 fn an_apply_fails_if_its_protection_is_lost() {
-    let estate = opentofu(&thing("one", ""));
+    let estate = opentofu(&thing("one", "")).without_turns();
     estate.succeed(APPLY);
     estate.configure(&thing("one", "size = 2"));
     estate.succeed(&["plan", "-out=theirs.bin"]);

@@ -95,7 +95,8 @@ fn is_in_doubt_beside(arguments: &str, is_recorded: bool) -> bool {
         command = \"while [ ! -e go ]; do sleep 0.05; done\"\n  }\n}\n";
     let refused = "fail_on = \"create\"\n  size = 2\n  kind = \"x\"\n  tags = { team = \"x\" }\n  \
         depends_on = [test_thing.first]";
-    let estate = Estate::new(&format!("{gate}{}{}", thing("a", refused), thing("b", arguments)));
+    let estate = Estate::new(&format!("{gate}{}{}", thing("a", refused), thing("b", arguments)))
+        .without_turns();
     let only = |target: &'static str| [APPLY, &[target]].concat();
     let child = estate.command(&only("-target=test_thing.a")).envs(LISTING).spawn().unwrap();
     eventually("the type was listed", || !estate.names().is_empty());

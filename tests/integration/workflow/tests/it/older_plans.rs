@@ -237,7 +237,7 @@ fn an_object_is_not_created_under_two_of_its_addresses() {
 fn a_create_in_flight_under_another_address_is_in_the_way() {
     let new = thing("b", "x", "") + &moved("test_thing.a", "test_thing.b");
     for [first, second] in ORDERS {
-        let estate = planned("", &thing("a", "x", ""), &new);
+        let estate = planned("", &thing("a", "x", ""), &new).without_turns();
         let held = estate.world().hold("x").unwrap();
         let first = estate.start(&["apply", first]);
         eventually("the create has begun", || estate.names().len() == 1);

@@ -185,7 +185,7 @@ fn what_a_killed_apply_had_asked_is_looked_at_once_the_margin_has_passed() {
 
 #[test]
 fn a_takeover_waits_no_longer_than_its_deadline_lets_it() {
-    let estate = estate();
+    let estate = estate().without_turns();
     let mut child = updating(&estate, &["apply", "plan.bin"], "0s");
     child.kill().unwrap();
     child.wait().unwrap();

@@ -120,7 +120,7 @@ fn an_update_that_failed_is_stale_for_all_attributes() {
 
 #[test]
 fn an_update_in_flight_is_in_the_way_only_if_it_changes_what_was_read() {
-    let estate = planned(&subnet("kind = test_thing.network.tags.env"), TAGGED);
+    let estate = planned(&subnet("kind = test_thing.network.tags.env"), TAGGED).without_turns();
     estate.succeed(&["plan", "-out=tags"]);
     estate.configure(&(network(BEFORE) + OUTPUT + &subnet("size = test_thing.network.revision")));
     estate.succeed(&["plan", "-out=revision"]);
@@ -137,7 +137,7 @@ fn an_update_in_flight_is_in_the_way_only_if_it_changes_what_was_read() {
 
 #[test]
 fn a_plan_that_saw_an_update_in_flight_does_not_write_over_its_claim() {
-    let estate = planned("", TAGGED);
+    let estate = planned("", TAGGED).without_turns();
     let held = estate.world().hold("network").unwrap();
     estate.succeed(&["plan", "-out=tags"]);
     let tags = estate.start(&["apply", "tags"]);

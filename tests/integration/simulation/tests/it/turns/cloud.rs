@@ -22,6 +22,8 @@ pub(super) const ATTACHMENT: &str = "aws_network_interface_sg_attachment";
 pub(super) const UNLISTED: &str = "aws_unlisted_attachment";
 /// The interface, as a type that Plumbline does not know.
 pub(super) const UNLISTED_PARENT: &str = "aws_unlisted_interface";
+/// An attachment of a provider that Plumbline does not know.
+pub(super) const FOREIGN: &str = "other_attachment";
 pub(super) const THING: &str = "aws_thing";
 
 #[derive(Default)]
@@ -122,7 +124,7 @@ fn schema() -> ProviderSchema {
         ("network_interface_id", string().optional()),
         ("security_groups", string().optional().computed()),
     ]);
-    let types = [INTERFACE, ATTACHMENT, UNLISTED, UNLISTED_PARENT, THING];
+    let types = [INTERFACE, ATTACHMENT, UNLISTED, UNLISTED_PARENT, FOREIGN, THING];
     let resources = types.map(|ty| (Arc::from(ty), object.clone())).into();
     ProviderSchema { resources, ..ProviderSchema::default() }
 }

@@ -4,9 +4,10 @@ mod cloud;
 mod scene;
 mod table;
 
-use cloud::{ATTACHMENT, INTERFACE, THING, UNLISTED, UNLISTED_PARENT};
+use cloud::{ATTACHMENT, FOREIGN, INTERFACE, THING, UNLISTED, UNLISTED_PARENT};
 use engine_model::applied::Ending;
 use engine_model::environment::stop::Stop;
+use engine_model::turns::TurnPolicy::{self, Always, ByProviders, Never};
 use engine_transaction::transaction::{Transaction, is_only_busy};
 use scene::{Apply, Scene};
 use std::sync::atomic::Ordering;
@@ -26,8 +27,8 @@ fn attached(name: &str) -> String {
 
 /// Runs a test on an interface with the groups `base` and `old`. Its argument is Ada's plan to
 /// detach `old`, which takes 20 seconds.
-fn with_detach(takes_turns: bool, test: impl AsyncFnOnce(&Scene, Apply)) {
-    let scene = Scene { takes_turns, ..Scene::default() };
+fn with_detach(policy: TurnPolicy, test: impl AsyncFnOnce(&Scene, Apply)) {
+    let scene = Scene { policy, ..Scene::default() };
     scene.cloud.run(async {
         scene.cloud.state().groups.insert("base".into());
         scene.plan("setup", &[ENI, &attached("old")]).await.succeed().await;
@@ -46,7 +47,7 @@ async fn adding(scene: &Scene, blocks: &[&str]) -> Apply {
 fn both_applies_have_their_effects_however_the_parent_is_named() {
     let unknown = block(THING, "eni", "");
     for id in ["aws_network_interface.main.id", "sensitive(\"eni\")", "aws_thing.eni.id"] {
-        with_detach(false, async |scene, detach| {
+        with_detach(ByProviders, async |scene, detach| {
             let new = block(ATTACHMENT, "new", &format!("network_interface_id = {id}"));
             let attach = adding(scene, &[&unknown, &new]).await;
             let ((), turns) =
@@ -65,7 +66,7 @@ fn both_applies_have_their_effects_however_the_parent_is_named() {
 #[test]
 fn both_calls_of_a_replacement_take_turns() {
     for creates_first in [false, true] {
-        with_detach(false, async |scene, _| {
+        with_detach(ByProviders, async |scene, _| {
             let lifecycle = format!("lifecycle {{ create_before_destroy = {creates_first} }}");
             let next = attached("old").replace("= \"old\"", &format!("= \"next\"\n{lifecycle}"));
             scene.takes("next", 20);
@@ -80,7 +81,7 @@ fn both_calls_of_a_replacement_take_turns() {
 #[test]
 fn an_update_of_the_parent_starts_from_the_other_applys_result() {
     for is_saved in [true, false] {
-        with_detach(false, async |scene, detach| {
+        with_detach(ByProviders, async |scene, detach| {
             let renamed = block(INTERFACE, "main", "");
             let mut update = scene.plan("bob", &[&renamed, &attached("old")]).await;
             update.is_saved = is_saved;
@@ -94,7 +95,7 @@ fn an_update_of_the_parent_starts_from_the_other_applys_result() {
 #[test]
 fn an_unreadable_parent_is_updated_only_if_no_other_apply_has_run() {
     for (has_other, groups) in [(true, "base"), (false, "base old")] {
-        with_detach(false, async |scene, detach| {
+        with_detach(ByProviders, async |scene, detach| {
             let renamed = block(INTERFACE, "main", "");
             let mut update = scene.plan("bob", &[&renamed, &attached("old")]).await;
             update.is_saved = false;
@@ -110,7 +111,7 @@ fn an_unreadable_parent_is_updated_only_if_no_other_apply_has_run() {
 
 #[test]
 fn a_slow_create_delays_no_other_apply() {
-    with_detach(false, async |scene, _| {
+    with_detach(ByProviders, async |scene, _| {
         scene.takes("slow", 600);
         scene.takes("old", 1);
         let slow = scene.plan("ada", &[ENI, &block(ATTACHMENT, "slow", ON_OTHER)]).await;
@@ -123,7 +124,7 @@ fn a_slow_create_delays_no_other_apply() {
 
 #[test]
 fn many_waiting_calls_poll_once_and_delay_no_other_call() {
-    with_detach(false, async |scene, detach| {
+    with_detach(ByProviders, async |scene, detach| {
         let many = block(ATTACHMENT, "new", &format!("{ON_ENI}\ncount = 100"));
         let last = block(THING, "last", "depends_on = [aws_thing.first]");
         let attach = adding(scene, &[&many, &block(THING, "first", ""), &last]).await;
@@ -136,7 +137,7 @@ fn many_waiting_calls_poll_once_and_delay_no_other_call() {
 
 #[test]
 fn only_calls_that_edit_a_parent_make_requests_for_turns() {
-    with_detach(false, async |scene, detach| {
+    with_detach(ByProviders, async |scene, detach| {
         let others = block(THING, "thing", "") + &block(INTERFACE, "second", "");
         adding(scene, &[&others]).await.succeed().await;
         assert!(scene.shared.requests.lock().unwrap().is_empty());
@@ -147,8 +148,8 @@ fn only_calls_that_edit_a_parent_make_requests_for_turns() {
 
 #[test]
 fn a_dead_holder_loses_its_turn_and_can_still_resume() {
-    for takes_turns in [false, true] {
-        with_detach(takes_turns, async |scene, detach| {
+    for policy in [ByProviders, Always] {
+        with_detach(policy, async |scene, detach| {
             let attach = adding(scene, &[&attached("new")]).await;
             tokio::select! {
                 _ = detach.succeed() => panic!("the apply ended before its crash"),
@@ -168,7 +169,7 @@ fn a_dead_holder_loses_its_turn_and_can_still_resume() {
 
 #[test]
 fn an_unanswered_call_keeps_its_turn_for_the_margin_only() {
-    with_detach(false, async |scene, _| {
+    with_detach(ByProviders, async |scene, _| {
         scene.cloud.state().unanswered = Some("old");
         scene.takes("slow", 600);
         let detach = scene.plan("ada", &[ENI, &block(THING, "slow", "")]).await;
@@ -181,7 +182,7 @@ fn an_unanswered_call_keeps_its_turn_for_the_margin_only() {
 
 #[test]
 fn failed_releases_cause_no_deadlock() {
-    with_detach(false, async |scene, _| {
+    with_detach(ByProviders, async |scene, _| {
         let then = |name: &str, on: &str, first: &str| {
             block(ATTACHMENT, name, &format!("{on}\ndepends_on = [{ATTACHMENT}.{first}]"))
         };
@@ -198,7 +199,7 @@ fn failed_releases_cause_no_deadlock() {
 
 #[test]
 fn an_interrupt_ends_the_wait_and_leaves_no_doubt() {
-    with_detach(false, async |scene, detach| {
+    with_detach(ByProviders, async |scene, detach| {
         let attach = adding(scene, &[&attached("new")]).await;
         let interrupted = async {
             let outcome = attach.invoke().await;
@@ -214,7 +215,7 @@ fn an_interrupt_ends_the_wait_and_leaves_no_doubt() {
 
 #[test]
 fn a_wait_outlasts_many_deadlines() {
-    with_detach(false, async |scene, detach| {
+    with_detach(ByProviders, async |scene, detach| {
         scene.takes("old", 2000);
         let mut attach = adding(scene, &[&attached("new")]).await;
         attach.time_limit = Some(Duration::from_secs(300));
@@ -225,9 +226,9 @@ fn a_wait_outlasts_many_deadlines() {
 }
 
 #[test]
-fn only_the_setting_protects_an_unlisted_type() {
-    for (takes_turns, groups) in [(false, "base"), (true, "base new")] {
-        with_detach(takes_turns, async |scene, detach| {
+fn only_the_setting_protects_an_unlisted_type_of_an_exempt_provider() {
+    for (policy, groups) in [(ByProviders, "base"), (Always, "base new")] {
+        with_detach(policy, async |scene, detach| {
             scene.both(&detach, &adding(scene, &[&block(UNLISTED, "new", ON_ENI)]).await).await;
             assert_eq!(scene.cloud.groups(), groups);
         });
@@ -235,8 +236,33 @@ fn only_the_setting_protects_an_unlisted_type() {
 }
 
 #[test]
+fn the_applies_of_an_unknown_provider_take_turns_unless_the_setting_declines() {
+    for (policy, groups) in [(ByProviders, "a b base old"), (Never, "a base old")] {
+        with_detach(policy, async |scene, _| {
+            scene.takes("a", 20);
+            let first = adding(scene, &[&block(FOREIGN, "a", ON_ENI)]).await;
+            scene.both(&first, &adding(scene, &[&block(FOREIGN, "b", ON_ENI)]).await).await;
+            assert_eq!(scene.cloud.groups(), groups);
+        });
+    }
+}
+
+#[test]
+fn a_plan_that_changes_only_exempt_providers_waits_for_no_apply() {
+    with_detach(ByProviders, async |scene, _| {
+        let unchanged = block(FOREIGN, "unchanged", ON_ENI);
+        adding(scene, &[&unchanged]).await.succeed().await;
+        scene.takes("slow", 600);
+        let slow = adding(scene, &[&unchanged, &block(FOREIGN, "slow", ON_ENI)]).await;
+        let quick = adding(scene, &[&unchanged, &block(THING, "thing", "")]).await;
+        scene.both(&slow, &quick).await;
+        assert_eq!(scene.between("slow", "thing"), 2);
+    });
+}
+
+#[test]
 fn with_the_setting_a_run_is_busy_even_while_the_other_is_paused() {
-    with_detach(true, async |scene, _| {
+    with_detach(Always, async |scene, _| {
         scene.takes("slow", 150);
         let blocks =
             block(THING, "slow", "") + &block(THING, "last", "depends_on = [aws_thing.slow]");
@@ -253,7 +279,7 @@ fn with_the_setting_a_run_is_busy_even_while_the_other_is_paused() {
 
 #[test]
 fn an_interrupted_wait_for_the_estate_gives_no_verdict_and_leaves_the_plan_usable() {
-    with_detach(true, async |scene, detach| {
+    with_detach(Always, async |scene, detach| {
         let mut attach = adding(scene, &[&attached("new")]).await;
         let interrupt = scene.after(5, async { attach.context.stop.request() });
         let (_, outcome, _) =
@@ -268,7 +294,7 @@ fn an_interrupted_wait_for_the_estate_gives_no_verdict_and_leaves_the_plan_usabl
 
 #[test]
 fn with_the_setting_an_update_keeps_the_effect_of_an_apply_that_ended_during_planning() {
-    with_detach(true, async |scene, detach| {
+    with_detach(Always, async |scene, detach| {
         let parent = block(UNLISTED_PARENT, "first", "");
         scene.plan("eve", &[ENI, &attached("old"), &parent]).await.succeed().await;
         let mut update = adding(scene, &[&parent.replace("= \"first\"", "= \"next\"")]).await;

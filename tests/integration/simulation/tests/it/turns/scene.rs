@@ -16,6 +16,7 @@ use engine_model::saved_plan::{DEFAULT_EXPIRY, HmacKey, SavedPlan};
 use engine_model::source::{self, Modules};
 use engine_model::state::existing_state::NewEstate;
 use engine_model::transaction_config::TransactionConfig;
+use engine_model::turns::TurnPolicy;
 use engine_transaction::estate::Estate;
 use handlers::OperationContext;
 use handlers::apply::{ApplyOutcome, ApplyRequest, CallTiming, PlanToApply};
@@ -96,7 +97,7 @@ impl Hook for Shared {
 pub(super) struct Scene {
     pub(super) cloud: Cloud,
     pub(super) shared: Arc<Shared>,
-    pub(super) takes_turns: bool,
+    pub(super) policy: TurnPolicy,
 }
 
 impl Scene {
@@ -108,7 +109,7 @@ impl Scene {
         let estate = Estate::open(store, "", name, cloud.clone(), shared.clone()).unwrap();
         let files: Memory = [("main.tf", &*blocks.concat())].into_iter().collect();
         let context = OperationContext {
-            estate: estate.taking_turns(self.takes_turns),
+            estate: estate.taking_turns(self.policy),
             contract: None,
             environment: Environment {
                 files: Arc::new(files),
