@@ -48,6 +48,7 @@ class Job:
         self.folder, self.terraform = pathlib.Path(folder), sys.argv[2]
         # The host names of S3 Control begin with the account's ID, so its requests arrive only through a proxy.
         variables = {"AWS_ENDPOINT_URL": address, "HTTP_PROXY": address, "AWS_EC2_METADATA_DISABLED": "true"}
+        variables["AWS_REGION"] = "us-east-1"
         settings = "".join(f'environment.{name} = "{value}"\n' for name, value in variables.items())
         self.scene = Unattended(programs, folder, {ESTATE: settings})
         self.cloud = self.scene.cloud
@@ -62,7 +63,7 @@ class Job:
         (self.folder / "cli.tfrc").write_text(f'provider_installation {{\n  filesystem_mirror {{\n    path = "{mirror}"\n  }}\n}}\n')
         self.environment = variables | {
             "PATH": os.environ["PATH"], "HOME": folder, "TF_CLI_CONFIG_FILE": str(self.folder / "cli.tfrc"), "CHECKPOINT_DISABLE": "1",
-            "AWS_REGION": "us-east-1", "AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "test"}
+            "AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "test"}
 
     def push(self, retention):
         """Returns the seconds and requests until the run's result is reported, the run, and how many sandboxes unpacked the provider."""
