@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
+use views::product::Program;
 
 /// The environment variables and process details that commands use.
 pub(crate) struct ProcessEnvironment {
     /// The path of this program, for starting it again, for example as the watchdog.
     pub(crate) program: PathBuf,
-    /// The file name that the program was started with, which may be that of a link.
-    pub(crate) invoked_as: OsString,
+    /// The program whose name this one was started with, for example through a link.
+    pub(crate) invoked_as: Program,
     /// The working directory before `-chdir`.
     pub(crate) started_in: PathBuf,
     variables: BTreeMap<String, String>,
@@ -27,7 +28,8 @@ impl ProcessEnvironment {
             .filter_map(|(name, value)| Some((name.to_str()?, value.to_str()?)))
             .map(|(name, value)| (name.to_owned(), value.to_owned()))
             .collect();
-        let invoked_as = Path::new(&program).file_name().unwrap_or_default().to_owned();
+        let file_name = Path::new(&program).file_name().unwrap_or_default();
+        let invoked_as = Program::from_command(&file_name.to_string_lossy());
         // Not every system resolves a link, such as one named `terraform`.
         let resolved = std::env::current_exe().and_then(std::fs::canonicalize);
         let program = resolved.unwrap_or_else(|_| program.into());

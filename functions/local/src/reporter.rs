@@ -16,6 +16,7 @@ use std::io::{self, BufWriter, IsTerminal, Write};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 use tokio::time::MissedTickBehavior;
+use values::address::shown;
 use views::Colour;
 use views::diagnostics::{DiagnosticOptions, WarningGroup, grouped, write_text};
 use views::live::{Board, LiveTerminal, frame};
@@ -97,8 +98,12 @@ impl Reporter {
         } else {
             OutputFormat::Human(Arc::new(Progress::new(out.clone(), clock, colour)))
         };
-        let text =
-            TextOptions { colour, width: width(), in_automation: environment.in_automation() };
+        let text = TextOptions {
+            colour,
+            width: width(),
+            in_automation: environment.in_automation(),
+            program: environment.invoked_as,
+        };
         let OutputOptions { compact_warnings, messages, .. } = output_options;
         Reporter {
             output_format,
@@ -184,7 +189,7 @@ impl Reporter {
     /// Prints a message for people, or sends it as a log message in the JSON stream.
     pub(crate) fn say(&self, text: &str) {
         match &self.output_format {
-            OutputFormat::Human(_) => self.write_to(self.messages, text.as_bytes()),
+            OutputFormat::Human(_) => self.write_to(self.messages, shown(text).as_bytes()),
             OutputFormat::Json(stream) => stream.log(text.trim()),
         }
     }

@@ -9,7 +9,7 @@ use crate::value_json::{Shape, index_json, known, sensitive, unknown};
 use engine_model::object::concealment::as_sensitive;
 use engine_model::plan::Plan;
 use engine_model::plan::actions::{ActionInvocation, ActionOnFailure, Cause, Triggered};
-use values::address::{ActionInstance, ResourceInstance};
+use values::address::{ActionInstance, ResourceInstance, shown};
 use values::schema::Block;
 
 fn block(plan: &Plan, invocation: &ActionInvocation) -> Block {
@@ -149,7 +149,7 @@ pub(crate) fn push(plan: &Plan, invocation: &ActionInvocation, out: &mut String)
     let block = block(plan, invocation);
     let config = &invocation.config;
     let mut fields = Fields::begin(out, Escape::Html);
-    fields.string("address", &invocation.address.to_string());
+    fields.string("address", &shown(&invocation.address));
     fields.string("type", &invocation.address.action.ty);
     fields.string("name", &invocation.address.action.name);
     fields.json("config_values", &known(config));
@@ -160,13 +160,13 @@ pub(crate) fn push(plan: &Plan, invocation: &ActionInvocation, out: &mut String)
         Cause::Command { caller } => {
             let mut inner = Fields::begin(fields.key("invoke_action_trigger"), Escape::Html);
             if let Some(caller) = caller {
-                inner.string("calling_resource_address", &caller.to_string());
+                inner.string("calling_resource_address", &shown(caller));
             }
             inner.end();
         }
         Cause::Change(trigger) => {
             let mut inner = Fields::begin(fields.key("lifecycle_action_trigger"), Escape::Html);
-            inner.string("triggering_resource_address", &trigger.resource.to_string());
+            inner.string("triggering_resource_address", &shown(&trigger.resource));
             inner.string("action_trigger_event", trigger.event.as_json());
             inner.raw("action_trigger_block_index", trigger.block);
             inner.raw("actions_list_index", trigger.position);
@@ -181,8 +181,8 @@ pub(crate) fn push(plan: &Plan, invocation: &ActionInvocation, out: &mut String)
 pub(crate) fn push_address(address: &ActionInstance, out: &mut String) {
     let action = &address.action;
     let mut fields = Fields::begin(out, Escape::Minimal);
-    fields.string("addr", &address.to_string());
-    fields.string("module", &address.module.to_string());
+    fields.string("addr", &shown(address));
+    fields.string("module", &shown(&address.module));
     fields.string("action", &format!("{action}{}", address.key));
     fields.string("implied_provider", action.implied_provider());
     fields.string("action_type", &action.ty);

@@ -9,6 +9,42 @@ pub const COMMAND: &str = "plumb";
 /// The version of Terraform whose formats are written, for programs that check it.
 pub const TERRAFORM_VERSION: &str = language::version::COMPATIBLE_TERRAFORM_VERSION;
 
+/// The program that the CLI was started as. Tools such as tfcmt and Atlantis find the parts of a
+/// plan by the lines that name it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Program {
+    #[default]
+    Plumbline,
+    Terraform,
+    OpenTofu,
+}
+
+impl Program {
+    /// The program whose executable has this name.
+    pub fn from_command(command: &str) -> Program {
+        let mut others = [Program::Terraform, Program::OpenTofu].into_iter();
+        others.find(|program| program.command() == command).unwrap_or_default()
+    }
+
+    /// Its name, for use in sentences.
+    pub fn name(self) -> &'static str {
+        match self {
+            Program::Plumbline => NAME,
+            Program::Terraform => "Terraform",
+            Program::OpenTofu => "OpenTofu",
+        }
+    }
+
+    /// The name of its executable.
+    pub fn command(self) -> &'static str {
+        match self {
+            Program::Plumbline => COMMAND,
+            Program::Terraform => "terraform",
+            Program::OpenTofu => "tofu",
+        }
+    }
+}
+
 /// An estate's applied commit and its number of unapplied commits: `1a2b3c4, 2 commits behind`.
 /// `None` if neither is known.
 pub fn standing_line(applied: Option<&str>, title: Option<&str>, behind: usize) -> Option<String> {

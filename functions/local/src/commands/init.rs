@@ -116,7 +116,9 @@ async fn init(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     step(session, "initializing_provider_plugin_message", "Initializing provider plugins...");
     let options = Options { upgrade, readonly, existing, directories };
     provider_installation::install(session, &source.configuration, &tested, &options).await?;
-    step(session, "output_init_success_message", "\nPlumbline has been successfully initialized!");
+    let success =
+        format!("\n{} has been successfully initialized!", session.environment.invoked_as.name());
+    step(session, "output_init_success_message", &success);
     if !session.environment.in_automation() {
         step(
             session,

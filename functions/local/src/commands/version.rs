@@ -6,7 +6,7 @@ use crate::terragrunt;
 use language::version::IMPLEMENTED_RELEASES;
 use providers::install::Platform;
 use serde_json::json;
-use views::product::{NAME, TERRAFORM_VERSION};
+use views::product::{NAME, Program, TERRAFORM_VERSION};
 
 pub(super) fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {
     let (session, flags) = match super::begin(invocation, environment) {
@@ -32,8 +32,7 @@ pub(super) fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u
         return 0;
     }
     // Wrappers such as Terragrunt parse the first line as Terraform's version.
-    let environment = &session.environment;
-    let stands_in = ["terraform", "tofu"].iter().any(|name| environment.invoked_as == *name)
+    let stands_in = session.environment.invoked_as != Program::Plumbline
         || (invocation.version && terragrunt::may_be_caller(&session.directory.path));
     let mut text = if stands_in {
         format!("Terraform v{TERRAFORM_VERSION}\non {platform}\n{NAME} v{plumb_version}\n")

@@ -78,6 +78,26 @@ fn wrappers_read_terraforms_version_first() {
     }
 }
 
+/// tfcmt and Atlantis find the parts of a plan by these lines.
+#[test]
+fn under_another_name_a_plan_names_that_program() {
+    for (command, name) in [("terraform", "Terraform"), ("tofu", "OpenTofu"), ("pl", "Plumbline")] {
+        let scene = Scene::new(&[("main.tf", "resource \"terraform_data\" \"a\" {}\n")]);
+        let link = scene.path().join(command);
+        std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_plumb"), &link).unwrap();
+        for (arguments, line) in [
+            (&["init"][..], "has been successfully initialized!"),
+            (&["plan", "-no-color", "-out=saved"], "will perform the following actions:"),
+            (&["show", "-no-color", "saved"], "will perform the following actions:"),
+        ] {
+            let mut linked = Command::new(&link);
+            let output = linked.args(arguments).current_dir(scene.path()).env_clear().output();
+            let printed = String::from_utf8(output.unwrap().stdout).unwrap();
+            assert!(printed.contains(&format!("\n{name} {line}\n")), "{printed}");
+        }
+    }
+}
+
 #[test]
 fn a_second_unit_with_the_same_backend_cannot_be_declared_new() {
     let team = Team::http();

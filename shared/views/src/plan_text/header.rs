@@ -1,10 +1,9 @@
 //! The comment lines above a change, which name its object, action and reason.
 
-use crate::colour::Colour;
+use super::TextOptions;
 use crate::plan_view::{Import, is_moved};
-use crate::product::NAME;
 use engine_model::plan::changes::{Action, ActionReason, ResourceInstanceChange};
-use values::address::InstanceKey;
+use values::address::{InstanceKey, shown};
 
 /// Whether a change is planned, or is drift that has already happened.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -19,7 +18,7 @@ pub(super) fn comment(
     import: Option<&Import>,
     is_marked_as_kept: bool,
     cause: Cause,
-    colour: Colour,
+    TextOptions { colour, program, .. }: TextOptions,
 ) -> String {
     let address = match &change.deposed {
         Some(key) => format!("{} (deposed object {key})", change.address),
@@ -35,9 +34,9 @@ pub(super) fn comment(
         if change.action == Action::NoOp && import.is_some_and(|i| i.generated_config.is_some()) {
             template.push_str("\n  #[reset] (config will be generated)");
         }
-        let mut line = colour.paint_part(&template, &[&address, NAME]);
+        let mut line = colour.paint_part(&template, &[&address, program.name()]);
         if let Some(reason) = reason(change, is_marked_as_kept) {
-            line.push_str(&reason);
+            line.push_str(&shown(reason));
         }
         line
     };

@@ -8,7 +8,7 @@ pub(crate) use header::describe_reason;
 use crate::colour::Colour;
 use crate::layout::{DEFAULT_WIDTH, rule, wrap};
 use crate::plan_view::PlanView;
-use crate::product::NAME;
+use crate::product::Program;
 use std::io::{self, Write};
 use values::remedy::PLUMB;
 
@@ -21,11 +21,18 @@ pub struct TextOptions {
     pub width: usize,
     /// Whether to omit suggested commands, because the output goes to automation.
     pub in_automation: bool,
+    /// The program that the text names.
+    pub program: Program,
 }
 
 impl Default for TextOptions {
     fn default() -> TextOptions {
-        TextOptions { colour: Colour::Plain, width: DEFAULT_WIDTH, in_automation: false }
+        TextOptions {
+            colour: Colour::Plain,
+            width: DEFAULT_WIDTH,
+            in_automation: false,
+            program: Program::default(),
+        }
     }
 }
 
@@ -55,9 +62,10 @@ pub fn write_next_step(
         return Ok(());
     }
     writeln!(out, "{}", rule(options.colour, options.width))?;
+    let name = options.program.name();
     let text = match path {
         None => format!(
-            "Note: You didn't use the -out option to save this plan, so {NAME} can't guarantee to \
+            "Note: You didn't use the -out option to save this plan, so {name} can't guarantee to \
              take exactly these actions if you run \"{PLUMB} apply\" now."
         ),
         Some(path) => format!(
@@ -73,7 +81,7 @@ pub fn write_next_step(
     };
     if let Some(file) = generated {
         let text = format!(
-            "{NAME} has generated configuration and written it to {file}. Please review the configuration and edit it as necessary before adding it to version control."
+            "{name} has generated configuration and written it to {file}. Please review the configuration and edit it as necessary before adding it to version control."
         );
         writeln!(out, "\n{}", wrap(&text, options.width))?;
     }

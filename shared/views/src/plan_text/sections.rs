@@ -7,7 +7,6 @@ use crate::deferred;
 use crate::diff::{Diff, Paths, Style, action_symbol, attribute_name, diff_dynamic};
 use crate::layout::{rule, wrap};
 use crate::plan_view::{PlanView, is_moved, output_difference};
-use crate::product::{COMMAND, NAME};
 use engine_model::plan::PlanMode;
 use engine_model::plan::actions::ActionInvocation;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
@@ -41,6 +40,7 @@ impl Sections<'_, '_> {
     }
 
     pub(super) fn write(&self, out: &mut dyn Write) -> io::Result<()> {
+        let name = self.options.program.name();
         let changes = self.view.shown_changes();
         let outputs = self.outputs();
         let direct_invocations = self.direct_invocations();
@@ -57,7 +57,7 @@ impl Sections<'_, '_> {
         let acting = changes.iter().any(|change| change.action != Action::NoOp);
         if acting {
             let text = format!(
-                "\n{NAME} used the selected providers to generate the following execution plan. \
+                "\n{name} used the selected providers to generate the following execution plan. \
                  Resource actions are indicated with the following symbols:"
             );
             writeln!(out, "{}", self.wrap(&text))?;
@@ -76,11 +76,11 @@ impl Sections<'_, '_> {
         }
         if !changes.is_empty() {
             if self.view.plan.complete {
-                writeln!(out, "\n{NAME} will perform the following actions:")?;
+                writeln!(out, "\n{name} will perform the following actions:")?;
             } else {
                 writeln!(
                     out,
-                    "\n{NAME} planned the following actions, but then encountered a problem:"
+                    "\n{name} planned the following actions, but then encountered a problem:"
                 )?;
             }
             for change in &changes {
@@ -115,7 +115,7 @@ impl Sections<'_, '_> {
             writeln!(out, "{outputs}")?;
             if !acting {
                 let text = format!(
-                    "\nYou can apply this plan to save these new output values to the {NAME} \
+                    "\nYou can apply this plan to save these new output values to the {name} \
                      state, without changing any real infrastructure."
                 );
                 writeln!(out, "{}", self.wrap(&text))?;
@@ -142,6 +142,7 @@ impl Sections<'_, '_> {
         alone: bool,
         out: &mut dyn Write,
     ) -> io::Result<()> {
+        let name = self.options.program.name();
         if alone {
             let summary = format!(
                 "0 to add, 0 to change, 0 to destroy.{}",
@@ -150,7 +151,7 @@ impl Sections<'_, '_> {
             let template = "\n[bold]Plan:[reset] {}\n";
             write!(out, "{}", self.options.colour.paint(template, &[&summary]))?;
         }
-        writeln!(out, "\n{NAME} will invoke the following action(s):")?;
+        writeln!(out, "\n{name} will invoke the following action(s):")?;
         for invocation in direct_invocations {
             let head = "\n[bold]  # {}[reset] will be invoked{}\n";
             let address = invocation.address.to_string();
@@ -175,7 +176,7 @@ impl Sections<'_, '_> {
             import,
             self.view.is_marked_as_kept(change),
             Cause::Proposed,
-            self.options.colour,
+            self.options,
         );
         let mut style = Style::new(self.options.colour);
         style.unchanged = import.is_some();
@@ -230,6 +231,8 @@ impl Sections<'_, '_> {
     /// Returns whether anything was written. If the plan has no changes, drift is shown only in
     /// refresh-only mode.
     fn write_drift(&self, nothing_else: bool, out: &mut dyn Write) -> io::Result<bool> {
+        let name = self.options.program.name();
+        let command = self.options.program.command();
         let refresh_only = self.view.plan.mode == PlanMode::RefreshOnly;
         if nothing_else && !refresh_only {
             return Ok(false);
@@ -240,27 +243,27 @@ impl Sections<'_, '_> {
         }
         let note = self.options.colour.paint(
             "\n[bold][cyan]Note:[reset][bold] Objects have changed outside of {}\n",
-            &[NAME],
+            &[name],
         );
         writeln!(out, "{note}")?;
         let text = format!(
-            "{NAME} detected the following changes made outside of {NAME} since the last \
-             \"{COMMAND} apply\" which may have affected this plan:\n"
+            "{name} detected the following changes made outside of {name} since the last \
+             \"{command} apply\" which may have affected this plan:\n"
         );
         write!(out, "{}", self.wrap(&text))?;
         for (change, diff) in shown {
             if change.action == Action::NoOp && !is_moved(change) {
                 continue;
             }
-            let head = comment(change, None, false, Cause::Drift, self.options.colour);
+            let head = comment(change, None, false, Cause::Drift, self.options);
             let body = self.body(change, head, &diff, Style::new(self.options.colour));
             writeln!(out, "\n{body}")?;
         }
         let text = if refresh_only {
             format!(
-                "\n\nThis is a refresh-only plan, so {NAME} will not take any actions to undo \
+                "\n\nThis is a refresh-only plan, so {name} will not take any actions to undo \
                  these. If you were expecting these changes then you can apply this plan to \
-                 record the updated values in the {NAME} state without changing any remote \
+                 record the updated values in the {name} state without changing any remote \
                  objects."
             )
         } else {
@@ -274,6 +277,7 @@ impl Sections<'_, '_> {
     }
 
     fn write_no_changes(&self, drift: bool, out: &mut dyn Write) -> io::Result<()> {
+        let name = self.options.program.name();
         let plan = self.view.plan;
         if !plan.complete {
             if drift {
@@ -281,7 +285,7 @@ impl Sections<'_, '_> {
             }
             let template = "\n[reset][bold][red]Planning failed.[reset][bold] {} encountered an \
                             error while generating this plan.[reset]\n\n";
-            return write!(out, "{}", self.options.colour.paint(template, &[NAME]));
+            return write!(out, "{}", self.options.colour.paint(template, &[name]));
         }
         let (headline, text) = match plan.mode {
             // The drift section has already explained what an apply would do.
@@ -293,7 +297,7 @@ impl Sections<'_, '_> {
             PlanMode::RefreshOnly => (
                 "Your infrastructure still matches the configuration.",
                 format!(
-                    "{NAME} has checked that the real remote objects still match the result of \
+                    "{name} has checked that the real remote objects still match the result of \
                      your most recent changes, and found no differences."
                 ),
             ),
@@ -301,13 +305,13 @@ impl Sections<'_, '_> {
                 "No objects need to be destroyed.",
                 format!(
                     "Either you have not created any objects yet or the existing objects were \
-                     already deleted outside of {NAME}."
+                     already deleted outside of {name}."
                 ),
             ),
             PlanMode::Normal if self.view.targeted => (
                 "Your infrastructure matches the configuration.",
                 format!(
-                    "Note: You used the -target option, so {NAME} only checked resources matching \
+                    "Note: You used the -target option, so {name} only checked resources matching \
                      those targets and may have skipped others. If you expected changes to \
                      appear, verify that the addresses passed to -target are correct."
                 ),
@@ -315,7 +319,7 @@ impl Sections<'_, '_> {
             PlanMode::Normal => (
                 "Your infrastructure matches the configuration.",
                 format!(
-                    "{NAME} has compared your real infrastructure against your configuration and \
+                    "{name} has compared your real infrastructure against your configuration and \
                      found no differences, so no changes are needed."
                 ),
             ),
