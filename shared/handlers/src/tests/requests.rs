@@ -78,6 +78,7 @@ pub(crate) async fn open_context(
     let process = PROCESSES.fetch_add(1, Ordering::SeqCst);
     let random: Arc<dyn Random> = Arc::new(Counter::from(process << 32));
     let estate = Estate::open(stores.records, "", name, clock.clone(), random.clone()).unwrap();
+    let estate = estate.with_object_writer(stores.object_writer);
     let environment = Environment {
         files,
         working_directory: PathBuf::from("/"),
