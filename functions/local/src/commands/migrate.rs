@@ -12,7 +12,7 @@ use crate::session::Session;
 use backends::RunError;
 use backends::handover::{HandoverError, accounted_serial};
 use backends::pointer::Pointer;
-use backends::resolver::{Intent, MissingPointer, Occasion, Resolution, RootModule};
+use backends::resolver::{Intent, Location, MissingPointer, Occasion, Resolution, RootModule};
 use backends::state_comparison::{have_same_lineage, require_own_pointer};
 use backends::state_content::is_empty;
 use backends::terraform::{BackendError, BackendSettings, BackendState, StateBackend};
@@ -271,6 +271,7 @@ async fn hand_over(
             if locked.is_some()
                 && accounted_serial(&estate, &header, &name, &file).await.is_ok() =>
         {
+            let (estate, _) = session.create(&destination(session).await?).await?;
             (estate, TakenOver { records: None, warnings: Vec::new() })
         }
         existing => {
@@ -399,10 +400,7 @@ async fn record(
     name: &str,
     file: &[u8],
 ) -> Result<(Estate, TakenOver), Failure> {
-    let Resolution { module, mut location } = session.resolve().await?;
-    if location.is_in_project_bucket() {
-        location = location.inheriting(kms_key_of_state(session, &module).await);
-    }
+    let location = destination(session).await?;
     let (to, terms) = session.create(&location).await?;
     let migration = Migration { file, name, to: &to, terms: terms.as_ref() };
     let outcome = migration.run(&session.principal()).await;
@@ -415,6 +413,15 @@ async fn record(
         return Err(error.into());
     }
     Ok((to, outcome?))
+}
+
+/// Where the records go, with the KMS key that they inherit.
+async fn destination(session: &Session) -> Result<Location, Failure> {
+    let Resolution { module, location } = session.resolve().await?;
+    if !location.is_in_project_bucket() {
+        return Ok(location);
+    }
+    Ok(location.inheriting(kms_key_of_state(session, &module).await))
 }
 
 /// The key that a state in S3 has without a setting, as from its bucket's default.

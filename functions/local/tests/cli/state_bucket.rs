@@ -504,6 +504,27 @@ fn records_inherit_the_key_of_their_state() {
 }
 
 #[test]
+fn records_inherit_a_key_that_no_setting_names() {
+    let team = Team::s3("default", "");
+    let scene = team.checkout(&store_table(&team, ""));
+    scene.succeed(&["migrate"]);
+    let mut record: Value =
+        serde_json::from_slice(&team.bucket().get("records/net/estate").unwrap()).unwrap();
+    record.as_object_mut().unwrap().remove("mirrors_state").unwrap();
+    team.bucket().put("records/net/estate", record.to_string());
+
+    // Another writer gives the state a key.
+    let main = team.main_tf().replace("key = \"net\"", &format!("key = \"net\"\n{ENCRYPTED}"));
+    let project = store_table(&team, "encrypt = false") + "mirror = 'backend'\n";
+    apply(&Scene::new(&[("main.tf", &main), ("plumb.toml", &project)]), "1");
+
+    scene.succeed(&["migrate"]);
+    team.bucket().take_received();
+    apply(&scene, "2");
+    assert_eq!(requested_keys(team.bucket()), only(Some(KEY)));
+}
+
+#[test]
 fn an_inherited_key_follows_the_state() {
     let team = Team::s3("default", ENCRYPTED);
     let scene = with_new_key(&team, &store_table(&team, ""));
@@ -570,6 +591,7 @@ fn a_new_default_key_reaches_unchanged_records() {
         }
         let scene = team.checkout(&store_table(&team, ""));
         scene.write("things.tf", b"resource \"terraform_data\" \"a\" {}\n");
+        scene.succeed(&["init"]);
         scene.succeed(&["migrate"]);
         apply(&scene, "0");
         let is_rewritten = || {

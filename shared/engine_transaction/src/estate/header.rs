@@ -263,9 +263,18 @@ impl Estate {
         waivers: &Waivers,
     ) -> Result<Vec<Note>, FirstContactError> {
         let key = self.keys.estate()?;
-        let body = self.encode_header(&mut self.fresh_header()).await?;
+        let body = self.encode_with_writes(&mut self.fresh_header()).await?;
         match contract::first_contact(&*self.store, contract, waivers, &key, body).await {
-            Ok(contact) => Ok(contact.notes),
+            Ok(contact) => {
+                // The check of the contract has read the key, so this saves a request.
+                if let Some(key) = self.default_key_in_use().await? {
+                    let record = |header: &mut EstateHeader| {
+                        DEFAULT_KEY.write_once(&mut header.unknown, &key);
+                    };
+                    self.change_header(self.read_header().await?, record).await?;
+                }
+                Ok(contact.notes)
+            }
             // Another run created the header first, and has checked the store's settings itself.
             Err(ContractError::Store(error)) if error.is_conflict() => Ok(Vec::new()),
             Err(ContractError::Store(error)) => Err(EstateError::from(error).into()),
@@ -298,6 +307,13 @@ impl Estate {
         &self,
         header: &mut EstateHeader,
     ) -> Result<Bytes, EstateError> {
+        if header.version.is_absent() {
+            DEFAULT_KEY.write(&mut header.unknown, self.default_key_in_use().await?.as_ref());
+        }
+        self.encode_with_writes(header).await
+    }
+
+    async fn encode_with_writes(&self, header: &mut EstateHeader) -> Result<Bytes, EstateError> {
         self.record_writes(header).await?;
         Ok(encode(&self.keys.estate()?, &header.to_body(WriteId::new(&*self.random)))?)
     }

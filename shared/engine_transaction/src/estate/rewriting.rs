@@ -82,10 +82,8 @@ impl Estate {
     pub(super) async fn record_writes(&self, header: &mut EstateHeader) -> Result<(), EstateError> {
         let Some(writer) = &self.object_writer else { return Ok(()) };
         let chosen = writer.encryption().await?;
-        if header.version.is_absent() {
-            record_as_uniform(&**writer, header, &chosen.encryption).await;
-        }
-        let mut encryptions = header.encryptions();
+        let mut encryptions =
+            if header.version.is_absent() { BTreeSet::new() } else { header.encryptions() };
         encryptions.insert(chosen.encryption);
         header.set_encryptions(&encryptions);
         let has_key = encryptions.iter().any(|encryption| matches!(encryption, Encryption::Kms(_)));
@@ -94,6 +92,15 @@ impl Estate {
             UNTAGGED_WRITES.write(&mut header.unknown, Some(&true));
         }
         Ok(())
+    }
+
+    /// The bucket's default KMS key, if that is what a write gets now.
+    pub(super) async fn default_key_in_use(&self) -> Result<Option<String>, EstateError> {
+        let Some(writer) = &self.object_writer else { return Ok(None) };
+        if writer.encryption().await?.encryption != Encryption::BucketDefault {
+            return Ok(None);
+        }
+        Ok(default_key(&**writer).await)
     }
 
     /// Whether this process has written an object without the tag that lifecycle rules select.
@@ -132,7 +139,8 @@ impl Estate {
         self.delete_snapshot().await?;
         self.write_snapshots(header.newest_history_entry()).await;
 
-        record_as_uniform(&**writer, &mut header, &writer.encryption().await?.encryption).await;
+        header.set_encryptions(&[writer.encryption().await?.encryption].into());
+        DEFAULT_KEY.write(&mut header.unknown, self.default_key_in_use().await?.as_ref());
         let body = self.encode_header(&mut header).await?;
         Ok(match swap(&*self.store, &header_key, body, &header.version).await? {
             Swapped::Written(_) => Rewritten::All,
@@ -150,18 +158,6 @@ impl Estate {
                 && body.lease_until >= self.now()
         })
     }
-}
-
-/// Records that every record has this encryption.
-async fn record_as_uniform(
-    writer: &dyn ObjectWriter,
-    header: &mut EstateHeader,
-    encryption: &Encryption,
-) {
-    header.set_encryptions(&[encryption.clone()].into());
-    let is_default = *encryption == Encryption::BucketDefault;
-    let key = if is_default { default_key(writer).await } else { None };
-    DEFAULT_KEY.write(&mut header.unknown, key.as_ref());
 }
 
 async fn default_key(writer: &dyn ObjectWriter) -> Option<String> {
