@@ -467,3 +467,43 @@ fn only_applies_store_schemas_and_previews_never_write_the_index_of_clean_instan
     checkout.run_client(&serving, "ada", &["submit", "-json", "-drift"]);
     eventually("a drift check reads everything", || checkout.reads() - before == LINKS);
 }
+
+#[test]
+fn a_run_invokes_an_owed_action_although_nothing_changes() {
+    // The provider dies in the first action, so the second is never started.
+    let checkout = Checkout::with(
+        r#"
+provider "test" {
+  alias = "elsewhere"
+  world = "ROOT/elsewhere"
+}
+action "test_act" "act" {
+  provider = test.elsewhere
+  count    = 2
+  config {
+    name = "act ${count.index}"
+    die  = count.index == 0
+  }
+}
+resource "terraform_data" "trigger" {
+  lifecycle {
+    action_trigger {
+      events  = [after_create]
+      actions = [action.test_act.act[0], action.test_act.act[1]]
+    }
+  }
+}
+"#,
+    );
+    let apply = checkout.plumb(&["-chdir=network", "apply", "-auto-approve"]).output().unwrap();
+    assert!(!apply.status.success(), "{apply:?}");
+
+    let serving = checkout.serve();
+    let run = checkout.submit_and_approve(&serving, "main");
+    checkout.reaches(&serving, &run, "applied");
+    let calls = World::open(checkout.path().join("elsewhere")).unwrap().calls().unwrap();
+    let finished =
+        calls.into_iter().filter(|call| call.call == "invoke" && call.phase == "finished");
+    assert_eq!(Vec::from_iter(finished.filter_map(|call| call.object)), ["act 1"]);
+    checkout.succeed(checkout.plumb(&["-chdir=network", "plan", "-detailed-exitcode"]));
+}
