@@ -4,7 +4,7 @@
 use crate::command_table;
 use crate::flags::Flags;
 use crate::invocation::Invocation;
-use engine_model::plan::PlanMode;
+use crate::plan_arguments::{PlanArguments, VariableOption};
 use engine_model::saved_plan::SavedPlan;
 use engine_model::verdict::{RejectCode, Verdict};
 use std::collections::HashSet;
@@ -18,43 +18,7 @@ use views::product::COMMAND;
 pub(crate) struct Advice {
     /// The global options, quoted for a shell.
     options: String,
-    variables: Vec<VariableOption>,
-}
-
-/// A `-var-file` or `-var` option. The value of a `-var` is not kept, because it can be a secret
-/// even if its variable is not declared as sensitive.
-#[derive(Clone, Debug)]
-enum VariableOption {
-    File(String),
-    Name(String),
-}
-
-impl VariableOption {
-    fn all_in(flags: &Flags) -> Vec<VariableOption> {
-        let mut options = Vec::new();
-        for (flag, value) in flags.all(&["var", "var-file"]) {
-            if flag == "var-file" {
-                options.push(VariableOption::File(value.to_owned()));
-            } else if let Some((name, _)) = value.split_once('=') {
-                options.push(VariableOption::Name(name.to_owned()));
-            }
-        }
-        options
-    }
-
-    fn for_adopt(&self) -> String {
-        match self {
-            VariableOption::File(path) => format!("-var-file={}", shell_word(path)),
-            VariableOption::Name(name) => format!("-ask={}", shell_word(name)),
-        }
-    }
-
-    fn for_apply(&self) -> String {
-        match self {
-            VariableOption::File(path) => format!("-var-file={}", shell_word(path)),
-            VariableOption::Name(name) => format!("-var={name}=VALUE"),
-        }
-    }
+    arguments: PlanArguments,
 }
 
 impl Advice {
@@ -66,7 +30,11 @@ impl Advice {
         // The command itself reports invalid flags.
         let known_flags = command_table::known_flags(&invocation.command);
         let flags = Flags::parse(&invocation.arguments, &known_flags).unwrap_or_default();
-        Advice { options: options.join(" "), variables: VariableOption::all_in(&flags) }
+        let mut arguments = PlanArguments::from_flags(&flags);
+        if invocation.name() == "destroy" {
+            arguments = arguments.with_switch("destroy");
+        }
+        Advice { options: options.join(" "), arguments }
     }
 
     /// Runs `command` so that the remedies in its messages are rendered with these options.
@@ -76,7 +44,7 @@ impl Advice {
 
     /// The advice for a command that was given the saved plan in `path`.
     pub(crate) fn for_plan(&self, path: &str, plan: &SavedPlan, flags: &Flags) -> PlanAdvice {
-        let mut repeated = self.variables.clone();
+        let mut repeated = self.arguments.variables.clone();
         repeated.retain(|option| match option {
             VariableOption::File(_) => !plan.ephemeral_variables.is_empty(),
             VariableOption::Name(name) => plan.ephemeral_variables.contains(name.as_str()),
@@ -88,7 +56,7 @@ impl Advice {
             } else {
                 shell_word(path)
             },
-            mode: plan.plan.mode,
+            arguments: PlanArguments::from_plan(plan),
             has_variables: !plan.plan.variables.is_empty(),
             repeated,
             accepted: flags.all(&["accept-drift"]).map(|(_, finding)| finding.to_owned()).collect(),
@@ -100,9 +68,12 @@ impl Audience for Advice {
     fn render(&self, remedy: Remedy<'_>) -> String {
         match remedy {
             Remedy::Adopt(_, Some(_)) => {
-                remedy.default_text(self) + &adopt_options(&self.variables)
+                remedy.default_text(self) + &adopt_options(&self.arguments.variables)
             }
             Remedy::Program if !self.options.is_empty() => format!("{COMMAND} {}", self.options),
+            Remedy::Plan => self.arguments.command(&self.render(Remedy::Program), "FILE"),
+            Remedy::PlanAgain => self.arguments.advice(&self.render(Remedy::Program), "FILE"),
+            Remedy::RollBack => "run the command again with -rollback".to_owned(),
             remedy => remedy.default_text(self),
         }
     }
@@ -119,7 +90,8 @@ pub(crate) struct PlanAdvice {
     program: String,
     /// The path, quoted for a shell.
     file: String,
-    mode: PlanMode,
+    /// The arguments with which the plan was made.
+    arguments: PlanArguments,
     has_variables: bool,
     /// The options for ephemeral variables, which a saved plan does not contain.
     repeated: Vec<VariableOption>,
@@ -132,13 +104,10 @@ impl Audience for PlanAdvice {
         let PlanAdvice { program, file, .. } = self;
         match remedy {
             Remedy::Program => program.clone(),
-            Remedy::Plan => {
-                let mode = match self.mode {
-                    PlanMode::Normal => "",
-                    PlanMode::Destroy => " -destroy",
-                    PlanMode::RefreshOnly => " -refresh-only",
-                };
-                format!("{program} plan{mode} -out={file}")
+            Remedy::Plan => self.arguments.command(program, file),
+            Remedy::PlanAgain => self.arguments.advice(program, file),
+            Remedy::RollBack => {
+                self.arguments.clone().with_switch("rollback").advice(program, file)
             }
             Remedy::Validate => format!("{program} validate -plan={file}"),
             Remedy::Apply => self.apply(&[]),
@@ -207,7 +176,7 @@ impl PlanAdvice {
             .chain(findings)
             .filter(|finding| seen.insert(*finding))
             .map(|finding| format!("-accept-drift={}", shell_word(finding)));
-        let repeated = self.repeated.iter().map(VariableOption::for_apply);
+        let repeated = self.repeated.iter().map(VariableOption::for_plan_or_apply);
         let flags: String = repeated.chain(accepted).map(|flag| flag + " ").collect();
         format!("{} apply {flags}{}", self.program, self.file)
     }

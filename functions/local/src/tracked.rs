@@ -13,7 +13,7 @@ pub(crate) fn is_tracked(path: &Path) -> Result<bool, GitError> {
         return Ok(false);
     }
     let name = name.to_string_lossy();
-    Ok(!git::run(&folder, &["--literal-pathspecs", "ls-files", "--", &name])?.is_empty())
+    Ok(!git::inspect(&folder, &["--literal-pathspecs", "ls-files", "--", &name])?.is_empty())
 }
 
 /// Whether a write to this path changes a tracked file. Without a working Git, as in many

@@ -5,7 +5,7 @@ use crate::session::Session;
 use backends::RunError;
 use engine_model::environment::identifiers::PlanId;
 use engine_model::environment::stop::StopLevel;
-use engine_model::record_format::body::TransactionBody;
+use engine_model::record_format::body::{Phase, TransactionBody};
 use engine_transaction::estate::Estate;
 use std::time::Duration;
 
@@ -48,6 +48,27 @@ pub(crate) async fn wait_for_any(session: &Session, estate: &Estate) -> Result<b
             return Ok(true);
         }
     }
+}
+
+/// Like [`wait_for_any`], if an earlier attempt at this plan has the lease. That attempt may have
+/// been killed.
+///
+/// # Errors
+/// As [`wait_for_all`].
+pub(crate) async fn wait_for_earlier_attempt(
+    session: &Session,
+    estate: &Estate,
+    plan: &PlanId,
+) -> Result<bool, Failure> {
+    if !has_time(session) {
+        return Ok(false);
+    }
+    let transaction = estate.transaction(plan).await.map_err(RunError::from)?;
+    // If the attempt was put off, something else has stopped it.
+    if transaction.is_some_and(|body| body.phase == Phase::Waiting) {
+        return Ok(false);
+    }
+    wait_for_any(session, estate).await
 }
 
 /// Waits until these plans' applies, which have given up, no longer count as running. That needs no

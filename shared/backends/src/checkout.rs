@@ -14,8 +14,17 @@ struct CiSystem {
     branch: &'static [&'static str],
     /// It is set in the job of a tag, whose name the branch's variable may then have.
     tag: Option<&'static str>,
+    time: TimeSource,
     /// The parts of the repository's URL.
     repository: &'static [&'static str],
+}
+
+/// Where a job finds the committer's time.
+enum TimeSource {
+    None,
+    Variable(&'static str),
+    /// The file in `GITHUB_EVENT_PATH`, if a push has started the job.
+    PushEvent,
 }
 
 const CI_SYSTEMS: [CiSystem; 8] = [
@@ -24,6 +33,7 @@ const CI_SYSTEMS: [CiSystem; 8] = [
         commit: "GITHUB_SHA",
         branch: &["GITHUB_REF"],
         tag: None,
+        time: TimeSource::PushEvent,
         repository: &["GITHUB_SERVER_URL", "GITHUB_REPOSITORY"],
     },
     // GitLab.
@@ -31,24 +41,28 @@ const CI_SYSTEMS: [CiSystem; 8] = [
         commit: "CI_COMMIT_SHA",
         branch: &["CI_MERGE_REQUEST_REF_PATH", "CI_COMMIT_BRANCH", "CI_COMMIT_REF_NAME"],
         tag: Some("CI_COMMIT_TAG"),
+        time: TimeSource::Variable("CI_COMMIT_TIMESTAMP"),
         repository: &["CI_PROJECT_URL"],
     },
     CiSystem {
         commit: "BUILDKITE_COMMIT",
         branch: &["BUILDKITE_BRANCH"],
         tag: Some("BUILDKITE_TAG"),
+        time: TimeSource::None,
         repository: &["BUILDKITE_REPO"],
     },
     CiSystem {
         commit: "CIRCLE_SHA1",
         branch: &["CIRCLE_BRANCH"],
         tag: Some("CIRCLE_TAG"),
+        time: TimeSource::None,
         repository: &["CIRCLE_REPOSITORY_URL"],
     },
     CiSystem {
         commit: "BITBUCKET_COMMIT",
         branch: &["BITBUCKET_BRANCH"],
         tag: Some("BITBUCKET_TAG"),
+        time: TimeSource::None,
         repository: &["BITBUCKET_GIT_HTTP_ORIGIN"],
     },
     // Azure Pipelines.
@@ -56,6 +70,7 @@ const CI_SYSTEMS: [CiSystem; 8] = [
         commit: "BUILD_SOURCEVERSION",
         branch: &["BUILD_SOURCEBRANCH"],
         tag: None,
+        time: TimeSource::None,
         repository: &["BUILD_REPOSITORY_URI"],
     },
     // CodeBuild names a branch only if a webhook has started the build. Its source may be a bucket.
@@ -63,6 +78,7 @@ const CI_SYSTEMS: [CiSystem; 8] = [
         commit: "CODEBUILD_RESOLVED_SOURCE_VERSION",
         branch: &["CODEBUILD_WEBHOOK_HEAD_REF"],
         tag: None,
+        time: TimeSource::None,
         repository: &[],
     },
     // Jenkins.
@@ -70,15 +86,19 @@ const CI_SYSTEMS: [CiSystem; 8] = [
         commit: "GIT_COMMIT",
         branch: &["BRANCH_NAME"],
         tag: Some("TAG_NAME"),
+        time: TimeSource::None,
         repository: &["GIT_URL"],
     },
 ];
 
 /// The commit that is checked out in `directory`. `None` if neither Git nor a CI system names one.
 pub fn commit_in(directory: &Path, variables: Variables<'_>) -> Option<SourceCommit> {
-    let job = CI_SYSTEMS.iter().find_map(|system| system.commit_of_job(variables));
-    let Some(mut head) = head_of_clone(directory) else { return job };
-    let Some(job) = job else { return Some(head) };
+    let job = CI_SYSTEMS.iter().find_map(|system| Some((system, system.commit_of_job(variables)?)));
+    let Some(mut head) = head_of_clone(directory) else {
+        let (system, job) = job?;
+        return Some(SourceCommit { time: system.time.read(&job.hash, variables), ..job });
+    };
+    let Some((_, job)) = job else { return Some(head) };
     // A job can check out another commit than the one that has started it. For a pull request,
     // that is usually its head instead of its test merge.
     let is_pull_request =
@@ -106,6 +126,32 @@ impl CiSystem {
         let repository = url.and_then(|parts| repository_name(&parts.join("/")));
         Some(SourceCommit { hash, repository, branch, ..SourceCommit::default() })
     }
+}
+
+impl TimeSource {
+    fn read(&self, hash: &str, variables: Variables<'_>) -> Option<i64> {
+        let text = match self {
+            TimeSource::None => return None,
+            TimeSource::Variable(name) => variables(name)?,
+            // Gitea's event has the author's time, which a rebase keeps.
+            TimeSource::PushEvent if variables("GITEA_ACTIONS").is_some() => return None,
+            TimeSource::PushEvent => time_of_push(&variables("GITHUB_EVENT_PATH")?, hash)?,
+        };
+        let time: jiff::Timestamp = text
+            .parse()
+            .inspect_err(|error| tracing::warn!(%error, "cannot read the time of the job's commit"))
+            .ok()?;
+        Some(time.as_second())
+    }
+}
+
+fn time_of_push(path: &str, hash: &str) -> Option<String> {
+    let event: serde_json::Value = std::fs::read(path)
+        .and_then(|bytes| Ok(serde_json::from_slice(&bytes)?))
+        .inspect_err(|error| tracing::warn!(%error, "cannot read the time of the job's commit"))
+        .ok()?;
+    let commit = &event["head_commit"];
+    if commit["id"] == hash { commit["timestamp"].as_str().map(str::to_owned) } else { None }
 }
 
 /// Whether the text is a commit's hash, which may be abbreviated.

@@ -72,15 +72,53 @@ impl SourceCommit {
         }
     }
 
+    /// Whether this commit is certainly the later one. Times prove that only within one branch: a
+    /// fix of an old release can be newer than the next release.
+    pub fn is_known_to_follow(&self, other: &SourceCommit) -> bool {
+        let is_same_branch = self.branch.is_some() && self.branch == other.branch;
+        self.order(other) == CommitOrder::Later && (is_same_branch || self.has_ancestor(other))
+    }
+
+    /// Whether this commit, which may be a pull request's, was made on top of `other`. If a shallow
+    /// clone does not show that, a newer commit is taken to be.
+    fn builds_on(&self, other: &SourceCommit) -> bool {
+        if self.hash == other.hash || self.has_ancestor(other) {
+            return true;
+        }
+        let is_newer = self.time.zip(other.time).is_some_and(|(own, other)| own > other);
+        is_newer && !other.has_ancestor(self) && !self.shares_ancestor_with(other)
+    }
+
+    /// Whether this commit, which a job has checked out, can be the merge of the planned one into
+    /// another branch.
+    pub fn may_be_merge_of(&self, planned: &SourceCommit) -> bool {
+        let branch = self.branch.as_ref().map(|branch| &branch.name);
+        let planned_branch = planned.branch.as_ref().map(|branch| &branch.name);
+        let is_elsewhere =
+            if branch.is_some() { branch != planned_branch } else { self.hash != planned.hash };
+        let is_older = self.time.zip(planned.time).is_some_and(|(own, planned)| own < planned);
+        is_elsewhere
+            && !is_older
+            && !planned.has_ancestor(self)
+            && !self.is_in_other_repository(planned)
+    }
+
+    fn shares_ancestor_with(&self, other: &SourceCommit) -> bool {
+        self.ancestors.iter().any(|ancestor| other.ancestors.contains(ancestor))
+    }
+
+    fn is_in_other_repository(&self, other: &SourceCommit) -> bool {
+        let names = self.repository.as_ref().zip(other.repository.as_ref());
+        names.is_some_and(|(own, theirs)| !is_same_repository(own, theirs))
+    }
+
     fn has_ancestor(&self, other: &SourceCommit) -> bool {
         self.ancestors.iter().any(|ancestor| other.hash.starts_with(ancestor))
     }
 
     /// Whether two commits, neither of which lists the other, are on separate lines of history.
     fn is_sibling_of(&self, other: &SourceCommit) -> bool {
-        if let Some((own, theirs)) = self.repository.as_ref().zip(other.repository.as_ref())
-            && !is_same_repository(own, theirs)
-        {
+        if self.is_in_other_repository(other) {
             return true;
         }
         if let Some((own, theirs)) = self.branch.as_ref().zip(other.branch.as_ref()) {
@@ -93,9 +131,48 @@ impl SourceCommit {
             }
         }
         // If one descended from the other, it would list the other before any shared ancestor.
-        !self.has_gaps
-            && !other.has_gaps
-            && self.ancestors.iter().any(|ancestor| other.ancestors.contains(ancestor))
+        !self.has_gaps && !other.has_gaps && self.shares_ancestor_with(other)
+    }
+}
+
+/// The commits that place an apply in a branch's history.
+#[derive(Clone, Copy, Debug)]
+pub struct JobCommits<'a> {
+    pub planned: &'a SourceCommit,
+    /// The commit that has merged the planned one, if the job that applies has that checked out.
+    pub merged: Option<&'a SourceCommit>,
+}
+
+impl<'a> JobCommits<'a> {
+    /// The commit that stands for the apply on its branch.
+    pub fn on_branch(self) -> &'a SourceCommit {
+        self.merged.unwrap_or(self.planned)
+    }
+
+    /// The two commits that show the order: the planned ones, unless those are siblings.
+    pub fn paired_with(self, other: JobCommits<'a>) -> (&'a SourceCommit, &'a SourceCommit) {
+        if self.planned.order(other.planned) == CommitOrder::Sibling {
+            (self.on_branch(), other.on_branch())
+        } else {
+            (self.planned, other.planned)
+        }
+    }
+
+    /// The order of this apply relative to `other`. The plans of two pull requests have the order
+    /// of their merges, but only if the later one was made with the earlier merge. Otherwise each
+    /// has just its own changes.
+    pub fn order(self, other: JobCommits<'_>) -> CommitOrder {
+        let order = self.planned.order(other.planned);
+        if order != CommitOrder::Sibling {
+            return order;
+        }
+        match self.on_branch().order(other.on_branch()) {
+            CommitOrder::Later if self.planned.builds_on(other.on_branch()) => CommitOrder::Later,
+            CommitOrder::Earlier if other.planned.builds_on(self.on_branch()) => {
+                CommitOrder::Earlier
+            }
+            _ => CommitOrder::Sibling,
+        }
     }
 }
 

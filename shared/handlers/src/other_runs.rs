@@ -3,14 +3,10 @@
 use crate::context::OperationContext;
 use backends::RunError;
 use engine_model::environment::clock::moment;
-use engine_model::plan::{Plan, PlanMode};
-use engine_model::record_format::body::fields::CommitApply;
 use engine_model::record_format::body::{
     Claim, ClaimState, Phase, ProvisionersStanding, TransactionBody,
 };
-use engine_model::source_commit::SourceCommit;
 use engine_transaction::estate::EstateReading;
-use engine_transaction::transaction::commit_order::rolled_back_by;
 use engine_transaction::transaction::{CutOffInvocation, Others, TransactionStatus};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
@@ -36,27 +32,6 @@ pub(crate) async fn warnings(
     diagnostics.extend(cut_off(context, reading).await?);
     diagnostics.extend(cut_off_actions(context, reading, configuration).await?);
     Ok(diagnostics)
-}
-
-/// Warns if the plan would change the estate back to a commit before the applied one.
-pub(crate) fn rollback(
-    commit: &SourceCommit,
-    plan: &Plan,
-    reading: &EstateReading,
-) -> Option<Diagnostic> {
-    if plan.mode != PlanMode::Normal || !plan.changes_anything() {
-        return None;
-    }
-    let CommitApply { run, principal, commit: later, .. } =
-        rolled_back_by(commit, reading.header.as_ref()?)?;
-    Some(Diagnostic::warning(
-        "This plan is a rollback",
-        format!(
-            "It is for commit {commit}, but run {run} by {principal} has applied the later commit \
-             {later}. Applying it undoes the changes between them. If you do not want that, plan \
-             the latest commit instead."
-        ),
-    ))
 }
 
 /// Warns of an apply that was under way when the records were read.

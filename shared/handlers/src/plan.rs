@@ -25,6 +25,7 @@ use engine_plan::sets;
 use engine_plan::validation::check_snapshot;
 use engine_transaction::estate::EstateReading;
 use engine_transaction::transaction::commit_order;
+use engine_transaction::transaction::rollbacks::{Direction, direction_of};
 use futures::future::join_all;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
@@ -75,6 +76,8 @@ pub struct PlanOutcome {
     pub diagnostics: Diagnostics,
     /// The results of checking the records that the plan was made from (the snapshot stage).
     pub verdicts: Vec<Verdict>,
+    /// Whether the plan undoes a later commit.
+    pub direction: Direction,
 }
 
 impl PlanOutcome {
@@ -181,9 +184,6 @@ async fn make_plan(
     }
     diagnostics.extend(other_runs::warnings(context, &reading, configuration).await?);
     diagnostics.extend(running.iter().map(other_runs::running_apply));
-    if let Some(planned) = &commit {
-        diagnostics.extend(other_runs::rollback(&planned.commit, &plan, &reading));
-    }
     let write_set = sets::write_set(&plan, &reading);
     let read_set = sets::read_set(configuration, &plan, &reading, &write_set);
     let key_sets = std::mem::take(&mut plan.reads.key_sets);
@@ -207,6 +207,7 @@ async fn make_plan(
         options: recorded_options,
         snapshot: verdicts.iter().cloned().chain(skipped).collect(),
         plan,
+        checked_out: None,
     };
     complete_plan(&mut saved, reading.header.as_ref(), &configured);
     if owes_actions {
@@ -218,13 +219,22 @@ async fn make_plan(
         }
         inputs.store(&mut saved.bundle);
     }
+    let direction = reading.header.as_ref().map_or(Direction::Forward, |header| {
+        direction_of(&saved, commit.as_ref().map(|planned| &planned.commit), header)
+    });
     if let Some(mut commit) = commit {
+        if let Direction::Rollback(undone) = &direction
+            && !commit.reverts_drift
+        {
+            commit.undoes = Some(undone.clone());
+        }
+        diagnostics.extend(commit.rollback_warning());
         if let Some(header) = &reading.header {
             commit.dead_applies = commit_order::dead_applies(header, &running);
         }
         commit.store(&mut saved.bundle);
     }
-    Ok(PlanOutcome { saved, diagnostics, verdicts })
+    Ok(PlanOutcome { saved, diagnostics, verdicts, direction })
 }
 
 /// The `ignore_changes` paths of the instances that change, move or are imported.

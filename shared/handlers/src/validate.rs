@@ -47,19 +47,32 @@ pub async fn validate(
     ephemeral: Variables,
     waivers: &[Waiver],
 ) -> Result<ValidateOutcome, RunError> {
-    let work = |starts| run_stages(context, bytes, verifier, ephemeral, waivers, starts);
+    validate_parsed(context, UnverifiedPlan::parse(bytes)?, verifier, ephemeral, waivers).await
+}
+
+/// Like [`validate`], for a plan that the caller has parsed.
+///
+/// # Errors
+/// As [`validate`].
+pub async fn validate_parsed(
+    context: &OperationContext,
+    plan: UnverifiedPlan,
+    verifier: &dyn PlanVerifier,
+    ephemeral: Variables,
+    waivers: &[Waiver],
+) -> Result<ValidateOutcome, RunError> {
+    let work = |starts| run_stages(context, plan, verifier, ephemeral, waivers, starts);
     EarlyStarts::during(context, work).await
 }
 
 async fn run_stages(
     context: &OperationContext,
-    bytes: &[u8],
+    plan: UnverifiedPlan,
     verifier: &dyn PlanVerifier,
     ephemeral: Variables,
     waivers: &[Waiver],
     starts: EarlyStarts,
 ) -> Result<ValidateOutcome, RunError> {
-    let plan = UnverifiedPlan::parse(bytes)?;
     let id = plan.contents_for_showing().id.clone();
     let genuine = verifier.verify(plan.digest(), plan.signature()).await?;
     if genuine {

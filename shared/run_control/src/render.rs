@@ -17,7 +17,9 @@ use crate::review::{Contributions, RenderedPlan};
 use crate::{origin, run_changes, usage};
 use backends::RunError;
 use early_approval::FinalPlan;
-use engine_model::saved_plan::{PlanVerifier, PlannedCommands, SavedPlan, UnverifiedPlan};
+use engine_model::saved_plan::{
+    PlanVerifier, PlannedCommands, PlannedCommit, SavedPlan, UnverifiedPlan,
+};
 use ownership::Ownership;
 use run_model::codes::NOT_ENABLED;
 use run_model::kind::RunKind;
@@ -189,6 +191,11 @@ async fn render_signed(
         }
         needs_approval = needs_approval
             && !automatic_revert::approves(step, deployment, plan, &masks, &reference).await?;
+    }
+    // The ledger does not know a later commit that the CLI has applied.
+    if step.state.kind().plans_and_applies() && step.origin()?.rollback.is_none() {
+        needs_approval |=
+            PlannedCommit::from_plan(plan).is_some_and(|planned| planned.undoes.is_some());
     }
     for reason in step.origin()?.hold.iter() {
         tracing::info!(%reason, "the run is held");

@@ -30,8 +30,9 @@ impl Audience for RunReader {
                 format!("{submit} -adopt={}{id}", shell_quoted(&address))
             }
             Remedy::Dismiss(address) => format!("{submit} -dismiss={}", shell_quoted(&address)),
-            // A run has no way to accept drift, so it can only be planned again.
-            Remedy::PlanAgain | Remedy::PlanAgainOrAccept(_) => {
+            // A run has no way to accept drift, so it can only be planned again. Its rollback
+            // needs an approval instead of a flag.
+            Remedy::PlanAgain | Remedy::PlanAgainOrAccept(_) | Remedy::RollBack => {
                 Remedy::PlanAgain.default_text(self)
             }
             Remedy::AwaitOtherRun => "wait for that run, then this run continues".to_owned(),

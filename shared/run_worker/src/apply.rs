@@ -218,6 +218,7 @@ async fn apply_plan(
     };
     let request = ApplyRequest {
         plan: PlanToApply::Saved { bytes: prepared.plan_file, verifier: &prepared.key },
+        checked_out: None,
         run: step.run.run.clone(),
         principal: step.state.request.author.principal(),
         approved_by,

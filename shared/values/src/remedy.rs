@@ -44,6 +44,8 @@ pub enum Remedy<'a> {
     Dismiss(Address<'a>),
     /// The clause that recommends a new plan.
     PlanAgain,
+    /// Like `PlanAgain`, for a plan that may undo a later commit.
+    RollBack,
     /// Like `PlanAgain`, but also offers to accept this drift finding with `-accept-drift`.
     PlanAgainOrAccept(&'a str),
     /// The clause that recommends waiting for another run.
@@ -72,6 +74,7 @@ impl Remedy<'_> {
             }
             Remedy::Dismiss(address) => command(&format!("dismiss {}", shell_quoted(&address))),
             Remedy::PlanAgain => format!("make a new plan with `{}`", part(Remedy::Plan)),
+            Remedy::RollBack => format!("make a new plan with `{} -rollback`", part(Remedy::Plan)),
             Remedy::PlanAgainOrAccept(finding) => {
                 let apply =
                     command(&format!("apply -accept-drift={} FILE", shell_quoted(&finding)));

@@ -128,6 +128,10 @@ const MODES: &[FlagEntry] = &[
         "The same as -refresh=changed. A destroy plan still checks every instance.",
     ),
     FlagEntry::switch("refresh-only", "Only update the state to match real infrastructure."),
+    FlagEntry::switch(
+        "rollback",
+        "Allow the plan to undo a later commit that has been applied. A saved plan needs it when it is made.",
+    ),
 ];
 
 const INVOKE: &[FlagEntry] = &[FlagEntry::value(
@@ -143,6 +147,7 @@ const OTHER_MODES: &[FlagEntry] = &[
     FlagEntry::hidden(Flag::Switch("destroy")),
     FlagEntry::hidden(Flag::Value("replace")),
     FlagEntry::hidden(Flag::Switch("refresh-only")),
+    FlagEntry::hidden(Flag::Switch("rollback")),
     FlagEntry::hidden(Flag::Value("accept-drift")),
     FlagEntry::hidden(Flag::Value("deadline")),
 ];

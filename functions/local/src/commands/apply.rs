@@ -6,12 +6,12 @@ use crate::commands::rejections::rejections;
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
-use crate::handover;
 use crate::invocation::Invocation;
 use crate::reporter::OutputFormat;
 use crate::resolver::{CommandFacts, Purpose};
 use crate::saved_results::{self, ResultFolder};
 use crate::session::Session;
+use crate::{handover, job_checkout};
 use crate::{local_records, mirror, plan_file, plan_keys, prompt, signals, variables, waiting};
 use backends::RunError;
 use backends::resolver::Registration;
@@ -20,13 +20,13 @@ use engine_model::environment::identifiers::RunId;
 use engine_model::environment::stop::Deadline;
 use engine_model::plan::PlanMode;
 use engine_model::plan::options::{AbsentInstances, UnmetConditions, Variables};
-use engine_model::saved_plan::{SavedPlan, UnverifiedPlan};
+use engine_model::saved_plan::{PlannedCommit, RollbackConsent, SavedPlan, UnverifiedPlan};
 use engine_model::source;
 use engine_model::verdict::{RejectCode, Verdict};
 use engine_model::waiver::Waiver;
 use engine_transaction::transaction::commit_order;
 use handlers::OperationContext;
-use handlers::apply::{ApplyOutcome, ApplyRequest, CallTiming, PlanToApply};
+use handlers::apply::{ApplyOutcome, ApplyRequest, CallTiming, CheckedOut, PlanToApply};
 use jiff::Timestamp;
 use language::Dialect;
 use language::diagnostics::{Diagnostic, Diagnostics};
@@ -97,9 +97,10 @@ pub(super) async fn apply(session: &Session, flags: &Flags, kind: Kind) -> Resul
                 waivers: waivers::parse(session, flags)?,
                 started: Some(session.clock.now()),
                 deadline: deadline::parse(flags, &*session.clock)?,
+                checked_out: None,
             };
             Box::pin(saved_results::take_over(session)).await?;
-            return saved(session, &operation, path, &apply_settings, flags).await;
+            return saved(session, &operation, path, apply_settings, flags).await;
         }
         (Kind::Destroy, Some(_)) => {
             let detail = format!(
@@ -166,6 +167,10 @@ pub(super) async fn apply(session: &Session, flags: &Flags, kind: Kind) -> Resul
             );
             return Err(Failure::error("The records no longer exist", detail));
         }
+        if needs_confirmation && let Some(planned) = PlannedCommit::from_plan(&outcome.saved) {
+            let confirmed = PlannedCommit { consent: RollbackConsent::Given, ..planned };
+            confirmed.store(&mut outcome.saved.bundle);
+        }
         if kind == Kind::Refresh {
             outcome.saved.plan.keep_outputs_that_are_unknown();
         }
@@ -216,13 +221,14 @@ fn destroy_mode(selected_mode: PlanMode) -> Result<PlanMode, UsageError> {
     Err(UsageError::other("Invalid mode option", detail))
 }
 
-/// The drift waivers and deadline for applying a saved plan.
+/// The settings that only the apply of a saved plan has.
 #[derive(Default)]
 struct ApplySettings {
     waivers: Vec<Waiver>,
     /// The time from which the deadline was measured.
     started: Option<Timestamp>,
     deadline: Option<Deadline>,
+    checked_out: Option<CheckedOut>,
 }
 
 /// Applies a plan file.
@@ -230,7 +236,7 @@ async fn saved(
     session: &Session,
     operation: &Operation,
     path: &str,
-    apply_settings: &ApplySettings,
+    mut apply_settings: ApplySettings,
     flags: &Flags,
 ) -> Result<u8, Failure> {
     let bytes = plan_file::read(path)?;
@@ -247,6 +253,7 @@ async fn saved(
         return Err(Failure::Diagnostics(about_records, Arc::default()));
     }
     session.reporter.report(about_records);
+    apply_settings.checked_out = job_checkout::for_plan(session, contents);
     let advice = session.reporter.advice.for_plan(path, contents, flags);
     if let OutputFormat::Json(stream) = &session.reporter.output_format {
         stream.changes_to_apply(&PlanView::new(&contents.plan));
@@ -255,8 +262,14 @@ async fn saved(
         let plan = PlanToApply::Saved { bytes: &bytes, verifier: &key };
         session.reporter.work_begins(Some(&contents.plan));
         let applying =
-            execute(session, operation, &context, plan, ephemeral.clone(), apply_settings);
-        let mut outcome = advice.scope(applying).await?;
+            execute(session, operation, &context, plan, ephemeral.clone(), &apply_settings);
+        let result = advice.scope(applying).await;
+        if matches!(result, Err(Failure::Refused(RejectCode::Busy, _)))
+            && waiting::wait_for_earlier_attempt(session, &context.estate, &contents.id).await?
+        {
+            continue;
+        }
+        let mut outcome = result?;
         if rejection(&outcome) == Some(RejectCode::Busy)
             && waiting::wait_for_any(session, &context.estate).await?
         {
@@ -337,6 +350,7 @@ async fn execute(
     let results = Arc::new(ResultFolder::in_directory(session.directory.origin()));
     let request = ApplyRequest {
         plan,
+        checked_out: apply_settings.checked_out.clone(),
         run: RunId::new(&*session.random),
         principal: session.principal(),
         approved_by: None,

@@ -9,17 +9,17 @@ use crate::project::LocatedProject;
 use crate::reporter::OutputFormat;
 use crate::resolver::{PreparedEstate, Purpose};
 use crate::session::Session;
-use crate::{local_records, local_server, variables};
-use backends::checkout;
+use crate::{job_checkout, local_records, local_server, variables};
 use engine_model::plan::clean::{RefreshScope, SuspectedDrift};
 use engine_model::plan::deferral::Deferral;
 use engine_model::plan::options::PlanOptions;
 use engine_model::plan::{Plan, PlanMode};
-use engine_model::saved_plan::PlannedCommit;
+use engine_model::saved_plan::{PlannedCommit, RollbackConsent, UndoneCommit};
 use engine_model::state::existing_state::NewEstate;
 use engine_model::target::Target;
 use engine_model::verdict::{Outcome, RejectCode, Stage, Verdict};
 use engine_plan::planner::GeneratedResource;
+use engine_transaction::transaction::rollbacks::Direction;
 use handlers::OperationContext;
 use handlers::plan::{PlanKind, PlanOutcome, PlanRequest};
 use handlers::refresh::{IndexAccess, RefreshSettings};
@@ -41,6 +41,8 @@ pub(super) struct Operation {
     pub(super) options: PlanOptions,
     /// Which instances to refresh, if `-refresh` or `-minimal-refresh` was given.
     refresh: Option<Refresh>,
+    /// Whether `-rollback` was given.
+    consent: RollbackConsent,
     pub(super) new_estate: NewEstate,
     pub(super) parallelism: Parallelism,
     pub(super) variables: Vec<VariableArgument>,
@@ -114,6 +116,11 @@ impl Operation {
                 ..PlanOptions::default()
             },
             refresh: scope,
+            consent: if flags.switch("rollback", false) {
+                RollbackConsent::Given
+            } else {
+                RollbackConsent::Missing
+            },
             new_estate,
             parallelism,
             variables: variables::arguments(flags),
@@ -287,8 +294,7 @@ async fn load_and_plan(
     early: Option<&EarlyProviders>,
 ) -> Result<Planned, Failure> {
     // The commit is read with the files, because a prompt or a wait may follow.
-    let variable = |name: &str| session.environment.get(name).map(str::to_owned);
-    let commit = checkout::commit_in(session.directory.origin(), &variable);
+    let commit = job_checkout::commit(session);
     let (mut source, warnings) = session.configuration()?;
     let arguments = operation.variables.clone();
     let (values, variable_diagnostics) =
@@ -357,7 +363,11 @@ async fn load_and_plan(
         refresh,
         suspected_drift,
         commit: commit.map(|commit| PlannedCommit {
-            waited_from: session.lock_timeout.waited_from(),
+            waited_from: match operation.consent {
+                RollbackConsent::Missing => session.lock_timeout.waited_from(),
+                RollbackConsent::Given | RollbackConsent::ByApproval => None,
+            },
+            consent: operation.consent,
             ..commit.into()
         }),
     };
@@ -367,6 +377,9 @@ async fn load_and_plan(
     let language = &located.project.language;
     outcome.saved.set_reads(&language.read_once, &language.read_again);
     diagnostics.extend(outcome.diagnostics.clone());
+    if let Direction::Unknown(applied) = &outcome.direction {
+        diagnostics.push(unknown_order(applied));
+    }
     let settings = PlanSettings {
         project: &located.project,
         root: &located.root,
@@ -403,6 +416,15 @@ async fn load_and_plan(
         policy,
         read_only,
     })
+}
+
+fn unknown_order(UndoneCommit { hash, run, principal }: &UndoneCommit) -> Diagnostic {
+    let detail = format!(
+        "Run {run} by {principal} has applied commit {hash:.7}, and nothing shows whether this \
+         configuration is older. If it is, this plan undoes that commit. To have the order checked, \
+         plan and apply in a clone that has its history, with Git installed."
+    );
+    Diagnostic::warning("The order of commits is unknown", detail)
 }
 
 /// The error for an operation that the user interrupted.

@@ -6,6 +6,7 @@ use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
 use crate::flags::Flags;
 use crate::invocation::Invocation;
+use crate::plan_arguments::PlanArguments;
 use crate::plan_file::PendingPlan;
 use crate::plan_keys;
 use crate::reporter::OutputFormat;
@@ -36,7 +37,7 @@ async fn plan(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let planned = operation::plan(session, &operation, purpose).await?;
     Box::pin(saved_results::warn_if_unrecorded(session, &planned.context.estate)).await?;
     let refused = planned.refused();
-    let Planned { mut outcome, generated, read_only, .. } = planned;
+    let Planned { mut outcome, given, generated, read_only, .. } = planned;
     if outcome.diagnostics.has_errors() {
         return Ok(1);
     }
@@ -46,6 +47,7 @@ async fn plan(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     }
     if out.is_some() {
         session.add_answer_to(&mut outcome.saved).await?;
+        PlanArguments::from_flags(flags).store(&given, &mut outcome.saved.bundle);
     }
     let view = PlanView::new(outcome.plan());
     let applyable = view.is_applyable();

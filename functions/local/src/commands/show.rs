@@ -7,14 +7,15 @@ use crate::invocation::Invocation;
 use crate::session::Session;
 use crate::{pager, plan_file};
 use backends::RunError;
-use engine_model::saved_plan::{SavedPlanError, UnverifiedPlan};
+use engine_model::saved_plan::{PlannedCommit, SavedPlan, SavedPlanError, UnverifiedPlan};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::source::Sources;
-use std::io::Write;
+use std::io::{self, Write};
 use values::quote::shell_word;
 use values::remedy::PLUMB;
+use views::diagnostics::{self, DiagnosticOptions};
 use views::page::{PageOptions, run_file_page};
-use views::run_report::{Fact, NextStep, PlanReport, RunReport, write_summary};
+use views::run_report::{Fact, Message, NextStep, PlanReport, RunReport, write_summary};
 use views::{ShownState, plan_text, sets, shown_plan, state_json, state_text};
 
 pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {
@@ -76,9 +77,28 @@ fn plan(
     } else {
         let view = shown_plan::view(&saved.plan, &saved.bundle);
         let options = session.reporter.text;
-        pager::write(&session.environment, paged, |out| plan_text::write_plan(&view, options, out));
+        pager::write(&session.environment, paged, |out| {
+            plan_text::write_plan(&view, options, out)?;
+            write_rollback_warning(session, saved, out)
+        });
     }
     Ok(0)
+}
+
+fn rollback_warning(plan: &SavedPlan) -> Option<Diagnostic> {
+    PlannedCommit::from_plan(plan)?.rollback_warning()
+}
+
+/// The warning belongs to the plan's text, which a pipeline may post for a review.
+fn write_rollback_warning(
+    session: &Session,
+    plan: &SavedPlan,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let text = session.reporter.text;
+    let options = DiagnosticOptions { colour: text.colour, width: text.width };
+    let warning = Diagnostics::from_iter(rollback_warning(plan));
+    diagnostics::write_text(&warning, &Sources::new(), options, out)
 }
 
 /// Reads a saved plan for display only: its signature is not verified.
@@ -144,12 +164,17 @@ fn report(session: &Session, flags: &Flags, path: &str) -> Result<u8, Failure> {
             facts: vec![Fact::code("Plan digest", plan.digest().to_string())],
             next: plan_report.has_changes().then_some(next),
             verdicts: saved.snapshot.clone(),
+            messages: Vec::from_iter(rollback_warning(saved).map(|warning| Message {
+                error: false,
+                text: format!("{}. {}", warning.summary, warning.detail),
+            })),
             plan: Some(plan_report),
             ..RunReport::default()
         };
         out.write_all(run_file_page(&report, None, PageOptions::default()).as_bytes())
     } else {
         write_summary(&plan_report, session.reporter.text.colour, &mut out)
+            .and_then(|()| write_rollback_warning(session, saved, &mut out))
     };
     written.map_err(|error| Failure::error("Failed to write the plan", error.to_string()))?;
     super::remote::write_out(session, flags, &out)?;

@@ -8,7 +8,7 @@ use crate::invocation::Invocation;
 use crate::parallelism::Parallelism;
 use crate::session::Session;
 use crate::tested_modules::{TestedModules, test_files};
-use crate::{plan_file, plan_keys, required_providers, variables};
+use crate::{job_checkout, plan_file, plan_keys, required_providers, variables};
 use backends::RunError;
 use engine_apply::context::Context;
 use engine_model::environment::stop::Stop;
@@ -134,7 +134,9 @@ async fn stages(session: &Session, path: &str, flags: &Flags) -> Result<u8, Fail
     let key = plan_keys::for_verifying(session).await?;
     let ephemeral = ephemeral(session, plan.contents_for_showing())?;
     let advice = session.reporter.advice.for_plan(path, plan.contents_for_showing(), flags);
-    let checks = handlers::validate::validate(&context, &bytes, &key, ephemeral, &waivers);
+    let in_checkout = plan.clone().in_checkout(job_checkout::commit(session));
+    let checks =
+        handlers::validate::validate_parsed(&context, in_checkout, &key, ephemeral, &waivers);
     let mut outcome = advice.scope(checks).await?;
     let ours = |verdict: &Verdict| verdict.code != Some(RejectCode::Unauthentic);
     if outcome.verdicts.iter().all(ours) {

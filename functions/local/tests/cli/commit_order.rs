@@ -119,8 +119,220 @@ fn an_empty_direct_apply_makes_an_older_plan_stale() {
     assert_eq!(checkout.resources(), "base database");
 
     checkout.git(&["checkout", "-q", &mistake]);
-    assert!(checkout.succeed("apply -auto-approve").contains("Warning: This plan is a rollback"));
+    let repeated = checkout.run("apply -verdict-exitcode mistake");
+    assert_eq!(repeated.code, 3);
+    assert!(flat(&repeated.stderr).contains(&format!("later commit {revert}")));
+}
+
+/// A checkout of the first commit, after the second has added a database. Also returns the words
+/// that name the second.
+fn behind_the_estate() -> (Checkout, String) {
+    let checkout = Checkout::new(BASE);
+    let later = checkout.commit(&[BASE, DATABASE].concat());
+    checkout.succeed("apply -auto-approve");
+    checkout.git(&["checkout", "-q", "HEAD~"]);
+    (checkout, format!("later commit {later}"))
+}
+
+#[test]
+fn an_unattended_rollback_needs_its_flag() {
+    let (checkout, later) = behind_the_estate();
+    let refused = checkout.run("apply -auto-approve");
+    refused.assert_refused(&later);
+    refused.assert_refused("run the command again with -rollback");
+    assert_eq!(refused.stdout.matches("Plan: ").count(), 1);
+
+    // Neither an empty nor a targeted apply of the old commit clears the way.
+    checkout.succeed("apply -auto-approve -target=terraform_data.base");
+    checkout.succeed(
+        "apply -auto-approve -rollback -target=terraform_data.base -replace=terraform_data.base",
+    );
+    checkout.run("apply -auto-approve").assert_refused(&later);
+    assert_eq!(checkout.resources(), "base database");
+
+    checkout.succeed("apply -auto-approve -rollback");
     assert_eq!(checkout.resources(), "base");
+    checkout.succeed("apply -auto-approve -replace=terraform_data.base");
+}
+
+#[test]
+fn a_confirmed_rollback_applies() {
+    let (checkout, later) = behind_the_estate();
+    let output = checkout.scene.run_with(&["apply"], &[("PATH", search_path())], "yes\n");
+    assert!(output.code == 0 && flat(&output.stdout).contains(&later), "{}", output.stderr);
+    assert_eq!(checkout.resources(), "base");
+}
+
+#[test]
+fn an_old_commit_can_destroy_and_create_everything() {
+    let (checkout, _) = behind_the_estate();
+    checkout.succeed("destroy -auto-approve");
+    checkout.succeed("apply -auto-approve");
+}
+
+#[test]
+fn a_saved_plan_stores_that_it_is_a_rollback() {
+    let (checkout, later) = behind_the_estate();
+    for command in ["plan -out=old", "show old", "show -summary old", "show -html old"] {
+        assert!(checkout.succeed(command).contains(&later), "{command}");
+    }
+    let validated = checkout.run("validate -verdict-exitcode -plan=old");
+    assert!(validated.code == 3 && flat(&validated.stdout).contains(&later));
+    for command in ["apply old", "apply -rollback old"] {
+        let refused = checkout.run(command);
+        refused.assert_refused(&later);
+        refused.assert_refused("`plumb plan -rollback -out=old`");
+    }
+
+    checkout.succeed("plan -rollback -out=old");
+    assert!(checkout.succeed("validate -plan=old").contains(&later));
+    checkout.succeed("apply old");
+    assert_eq!(checkout.resources(), "base");
+}
+
+#[test]
+fn another_users_checkout_is_read_without_its_programs() {
+    let (checkout, later) = behind_the_estate();
+    let marker = checkout.scene.path().join("ran");
+    let program = format!("touch {}", marker.display());
+    // The clone is a partial one, and has lost the commit that the estate has recorded last.
+    let lost = checkout.git(&["rev-parse", "main"]);
+    let object = format!(".git/objects/{}/{}", &lost[..2], &lost[2..]);
+    for (name, value) in [
+        ("remote.origin.url", format!("ext::{program}")),
+        ("remote.origin.promisor", "true".to_owned()),
+        ("protocol.ext.allow", "always".to_owned()),
+        ("core.fsmonitor", program),
+    ] {
+        checkout.git(&["config", name, &value]);
+    }
+    std::fs::remove_file(checkout.scene.path().join(object)).unwrap();
+
+    let environment = [("PATH", search_path()), ("GIT_TEST_ASSUME_DIFFERENT_OWNER", "1")];
+    checkout.scene.run_with(&["apply", "-auto-approve"], &environment, "").assert_refused(&later);
+    assert!(!marker.exists());
+}
+
+#[test]
+fn a_job_without_git_has_the_time_of_its_push() {
+    let scene = Scene::new(&[]);
+    let job = |minute: u32, configuration: &str, event: &str| {
+        let hash = format!("{minute}").repeat(40);
+        let time = format!("2026-01-01T10:0{minute}:00+02:00");
+        let push = serde_json::json!({"head_commit": {"id": hash, "timestamp": time}});
+        scene.write("push.json", push.to_string().as_bytes());
+        scene.write("main.tf", configuration.as_bytes());
+        let environment = [
+            ("PATH", "/nowhere"),
+            ("GITHUB_SHA", &hash),
+            ("GITHUB_REF", "refs/heads/main"),
+            ("GITHUB_EVENT_PATH", event),
+        ];
+        scene.run_with(&["apply", "-auto-approve"], &environment, "")
+    };
+    assert_eq!(job(2, &[BASE, DATABASE].concat(), "push.json").code, 0);
+    job(1, BASE, "push.json").assert_refused("later commit 2222222");
+
+    let unordered = job(1, BASE, "missing.json");
+    assert_eq!(unordered.code, 0);
+    assert!(unordered.stdout.contains("Warning: The order of commits is unknown"));
+}
+
+#[test]
+fn an_empty_plan_is_made_again_with_its_variables() {
+    let checkout = Checkout::new(
+        "variable \"image\" { default = 1 }\nresource \"terraform_data\" \"web\" { input = var.image }\n",
+    );
+    checkout.succeed("apply -auto-approve -var image=good");
+    for plan in ["first", "second"] {
+        checkout.succeed(&format!("plan -var image=good -out={plan}"));
+    }
+    checkout.succeed("apply -auto-approve -var image=bad");
+    assert!(checkout.succeed("validate -plan=first").contains("Its apply plans again"));
+    checkout.run("apply first").assert_refused("would change terraform_data.web");
+
+    checkout.succeed("apply -auto-approve -var image=good");
+    checkout.succeed("apply second");
+}
+
+#[test]
+fn an_empty_plan_is_made_again_from_its_merge() {
+    let web = "variable \"image\" {}\nresource \"terraform_data\" \"web\" { input = var.image }\n";
+    let checkout = Checkout::new(BASE);
+    let commit_image = |image: &str| {
+        checkout.scene.write("terraform.tfvars", format!("image = {image:?}").as_bytes());
+        checkout.git(&["add", "-f", "terraform.tfvars"]);
+        checkout.commit(web);
+    };
+    commit_image("v1");
+    checkout.succeed("apply -auto-approve");
+    checkout.git(&["switch", "-qc", "image", "main"]);
+    commit_image("v2");
+    checkout.succeed("plan -out=image.plan");
+    checkout.git(&["switch", "-qc", "docs", "main"]);
+    checkout.commit(web);
+    checkout.succeed("plan -out=first.plan");
+    checkout.succeed("plan -out=second.plan");
+
+    checkout.git(&["switch", "-q", "main"]);
+    for (branch, plan) in [("image", "image.plan"), ("docs", "first.plan")] {
+        checkout.git(&["merge", "-q", "--no-ff", "--no-edit", branch]);
+        checkout.succeed(&format!("apply {plan}"));
+    }
+    let by_hand = ["apply", "-auto-approve", "-var=image=v3"];
+    assert_eq!(checkout.scene.run_with(&by_hand, &[("PATH", "/nowhere")], "").code, 0);
+    checkout.run("apply second.plan").assert_refused("would change terraform_data.web");
+}
+
+#[test]
+fn an_empty_plan_waits_for_another_plan_of_its_commit() {
+    let slow = SLOW.replace("{\n", "{\ncount = var.size\n");
+    let checkout = Checkout::new(&format!("variable \"size\" {{ default = 0 }}\n{slow}"));
+    checkout.succeed("plan -out=empty");
+    let running = checkout.start_until("apply -auto-approve -var size=1", "Executing");
+    let waiting =
+        checkout.start_until("apply -verdict-exitcode -lock-timeout=10m empty", "Waiting for");
+    checkout.open_gate();
+    assert_eq!([running, waiting].map(|child| finish(child).0), [0, 3]);
+}
+
+#[test]
+fn a_second_attempt_waits_for_the_plans_lease() {
+    let checkout = Checkout::new(BASE);
+    checkout.commit(&[BASE, SLOW].concat());
+    checkout.succeed("plan -out=release");
+    let mut first = checkout.start_until("apply release", "Executing");
+    assert_eq!(checkout.run("apply -verdict-exitcode release").code, 6);
+
+    let second = checkout.start_until("apply -lock-timeout=10m release", "Waiting for");
+    let _gate = File::create(checkout.scene.path().join("gate")).unwrap();
+    first.kill().unwrap();
+    first.wait().unwrap();
+    let (_, text) = finish(second);
+    assert!(text.contains("provisioners") && !text.contains("lease"), "{text}");
+}
+
+#[test]
+fn the_command_to_plan_again_repeats_the_arguments() {
+    let variables = "variable \"size\" { default = 0 }\nvariable \"token\" { default = 0 }\n";
+    let zone = "variable \"zone\" { default = 0 }\n";
+    let checkout = Checkout::new(&[variables, zone, BASE].concat());
+    checkout.scene.write("my.tfvars", b"size = 1\n");
+    let flags = "-target=terraform_data.base -replace=terraform_data.base -refresh=false -var-file=my.tfvars";
+    let command = format!("plan {flags} -var token=hunter2 -out=first");
+    let environment = [("TF_VAR_zone", "hunter3")];
+    assert_eq!(
+        checkout.scene.run_with(&Vec::from_iter(command.split(' ')), &environment, "").code,
+        0
+    );
+    checkout.succeed("apply -auto-approve -replace=terraform_data.base");
+
+    let refused = checkout.run("apply first");
+    refused.assert_refused(&format!(
+        "make a new plan with `plumb plan {flags} -var=token=VALUE -out=first` and the same values \
+         of var.token, TF_VAR_zone."
+    ));
+    assert!(!refused.stderr.contains("hunter"));
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 mod program;
 
-pub use program::{Git, GitError, output, run};
+pub use program::{Git, GitError, inspect, output, run};
 
 use crate::repository::{Relation, Repository, relation};
 use engine_transaction::estate::history::CommitSource;
@@ -12,7 +12,7 @@ use std::sync::Arc;
 /// A function that finds the commit checked out in a directory, for the state history.
 pub fn checked_out_commit(directory: &Path) -> CommitSource {
     let directory = directory.to_owned();
-    Arc::new(move || run(&directory, &["rev-parse", "--verify", "HEAD"]).ok())
+    Arc::new(move || inspect(&directory, &["rev-parse", "--verify", "HEAD"]).ok())
 }
 
 /// The repository of a clone, with its current commit first. Its history is searched only if its
@@ -46,9 +46,7 @@ pub fn never_had(top: &Path, path: &str) -> bool {
 
 /// The lines that a git command prints, or none if it fails.
 pub(crate) fn output_lines(top: &Path, arguments: &[&str]) -> Vec<String> {
-    // A partial clone must not fetch the commits that it lacks.
-    let arguments = [&["-c", "protocol.allow=never"], arguments].concat();
-    run(top, &arguments).unwrap_or_default().lines().map(str::to_owned).collect()
+    inspect(top, arguments).unwrap_or_default().lines().map(str::to_owned).collect()
 }
 
 /// The repository names of `origin`, or of all remotes if none is called that.

@@ -77,9 +77,44 @@ fn is_executable(path: &Path) -> bool {
 /// # Errors
 /// If git cannot be started or fails.
 pub fn run(directory: &Path, arguments: &[&str]) -> Result<String, GitError> {
+    printed_by(Command::new("git").arg("-C").arg(directory).args(arguments))
+}
+
+/// Like [`run`], for a command that only lists commits, remotes or tracked files. It also reads a
+/// checkout that belongs to another user, as in a CI job's container.
+///
+/// Git declines such a checkout because its settings can name programs. These commands could start
+/// only a file system monitor, or the transport of a partial clone, so both are turned off.
+///
+/// # Errors
+/// As [`run`].
+pub fn inspect(directory: &Path, arguments: &[&str]) -> Result<String, GitError> {
+    let result = printed_by(without_programs(directory).args(arguments));
+    // Git has no exit code for this refusal, but names the setting in every language.
+    if let Err(GitError::Failed { message, .. }) = &result
+        && message.contains("safe.directory")
+        && let Ok(directory) = directory.canonicalize()
+        && let Some(top) = directory.ancestors().find(|folder| folder.join(".git").exists())
+    {
+        // Git checks the owner only of a repository that it has found by itself. Older versions
+        // ignore `-c safe.directory`.
+        let mut command = without_programs(&directory);
+        command.arg("--git-dir").arg(top.join(".git")).arg("--work-tree").arg(top);
+        return printed_by(command.args(arguments));
+    }
+    result
+}
+
+fn without_programs(directory: &Path) -> Command {
     let mut command = Command::new("git");
-    command.arg("-C").arg(directory).args(arguments).stdin(Stdio::null());
-    let output = command.output().map_err(GitError::CannotRun)?;
+    command.arg("-C").arg(directory).args(["-c", "core.fsmonitor="]);
+    // A repository's settings could override `-c protocol.allow`, but not these.
+    command.env("GIT_ALLOW_PROTOCOL", "").env("GIT_NO_LAZY_FETCH", "1");
+    command
+}
+
+fn printed_by(command: &mut Command) -> Result<String, GitError> {
+    let output = command.stdin(Stdio::null()).output().map_err(GitError::CannotRun)?;
     check(output.status, &output.stderr)?;
     Ok(String::from_utf8_lossy(&output.stdout).trim_end_matches('\n').to_owned())
 }

@@ -18,7 +18,7 @@ pub mod upgrade;
 pub use change_digest::ChangeDigest;
 pub use container::{EncodedPlan, UnsignedPlan};
 pub use planned_commands::{PlannedCommand, PlannedCommands};
-pub use planned_commit::PlannedCommit;
+pub use planned_commit::{PlannedCommit, RollbackConsent, UndoneCommit};
 pub use signing::{HmacKey, PlanDigest, PlanSignature, PlanSigner, PlanVerifier, SigningError};
 use values::remedy::PLUMB;
 
@@ -33,6 +33,7 @@ use crate::plan::dependents::SelfReferringModules;
 use crate::plan::reads::LookedAt;
 use crate::record_format::key::EstateName;
 use crate::saved_plan::authenticity::AuthenticityProof;
+use crate::source_commit::SourceCommit;
 use crate::state::{Lineage, Revision};
 use crate::verdict::Verdict;
 use bytes::Bytes;
@@ -90,9 +91,17 @@ pub struct SavedPlan {
     pub snapshot: Vec<Verdict>,
     /// The plan itself.
     pub plan: Plan,
+    /// The commit that is checked out where the plan is being checked or applied. It is not part of
+    /// the file.
+    pub checked_out: Option<SourceCommit>,
 }
 
 impl SavedPlan {
+    /// Whether it changes, moves or imports anything.
+    pub fn has_changes(&self) -> bool {
+        self.plan.changes_anything() || !self.write_set.is_empty()
+    }
+
     /// Instances whose records are removed without deleting their remote objects.
     pub fn forgotten(&self) -> BTreeSet<&ResourceInstance> {
         let mut forgotten = BTreeSet::new();
@@ -279,6 +288,12 @@ impl UnverifiedPlan {
     /// decompressed.
     pub fn parse(bytes: &[u8]) -> Result<UnverifiedPlan, SavedPlanError> {
         container::parse(bytes)
+    }
+    /// Sets [`SavedPlan::checked_out`].
+    #[must_use]
+    pub fn in_checkout(mut self, commit: Option<SourceCommit>) -> UnverifiedPlan {
+        self.plan.checked_out = commit;
+        self
     }
     /// The digest of its content. The MAC covers it, and an approval names it.
     pub fn digest(&self) -> &PlanDigest {

@@ -1,8 +1,9 @@
 //! The commit that a saved plan was made from.
 
 use super::{Bundle, SavedPlan};
-use crate::environment::identifiers::PlanId;
+use crate::environment::identifiers::{PlanId, Principal, RunId};
 use crate::source_commit::SourceCommit;
+use language::diagnostics::Diagnostic;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -21,6 +22,31 @@ pub struct PlannedCommit {
     /// The applies that had died when the plan was made, each with its last attempt. The plan has
     /// seen the changes up to that attempt, although the apply ends only with a takeover.
     pub dead_applies: BTreeMap<PlanId, u32>,
+    /// The later commit that the plan undoes, if it is a rollback.
+    #[serde(default)]
+    pub undoes: Option<UndoneCommit>,
+    #[serde(default)]
+    pub consent: RollbackConsent,
+}
+
+/// A commit that a plan undoes, and the run that has applied it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UndoneCommit {
+    pub hash: String,
+    pub run: RunId,
+    pub principal: Principal,
+}
+
+/// Whether a plan may undo a later commit.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum RollbackConsent {
+    #[default]
+    Missing,
+    /// A person has given `-rollback`, or has confirmed the plan.
+    Given,
+    /// A deployment has made the plan, and lets a rollback wait for an approval.
+    ByApproval,
 }
 
 impl PlannedCommit {
@@ -29,6 +55,25 @@ impl PlannedCommit {
         // A struct of strings and numbers always has a JSON form.
         let json = serde_json::to_vec(self).unwrap_or_default();
         bundle.files.insert(BUNDLED_PATH.into(), json.into());
+    }
+
+    /// The warning that is shown with the plan, if it is a rollback.
+    pub fn rollback_warning(&self) -> Option<Diagnostic> {
+        let UndoneCommit { hash, run, principal } = self.undoes.as_ref()?;
+        let condition = match self.consent {
+            RollbackConsent::Missing => {
+                " It is applied only if you confirm it at the prompt, or make it with -rollback."
+            }
+            RollbackConsent::Given => "",
+            RollbackConsent::ByApproval => " It needs an approval.",
+        };
+        let detail = format!(
+            "It is for commit {}, but run {run} by {principal} has applied the later commit \
+             {hash:.7}. Applying it undoes the changes between them.{condition} If you do not want \
+             that, plan the latest commit instead.",
+            self.commit
+        );
+        Some(Diagnostic::warning("This plan is a rollback", detail))
     }
 
     /// `None` if the plan names no commit, as when it was made outside a repository.
@@ -44,6 +89,8 @@ impl From<SourceCommit> for PlannedCommit {
             reverts_drift: false,
             waited_from: None,
             dead_applies: BTreeMap::new(),
+            undoes: None,
+            consent: RollbackConsent::Missing,
         }
     }
 }

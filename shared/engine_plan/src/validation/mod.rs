@@ -28,12 +28,14 @@ pub use comparison::Subject;
 use engine_model::record_format::key::EstateName;
 use engine_model::saved_plan::authenticity::{AuthenticityFacts, authenticate};
 use engine_model::saved_plan::{
-    AuthenticatedPlan, PlanVerifier, SavedPlan, SigningError, UnverifiedPlan,
+    AuthenticatedPlan, PlanVerifier, PlannedCommit, RollbackConsent, SavedPlan, SigningError,
+    UnverifiedPlan,
 };
 use engine_model::verdict::{Outcome, Stage, Verdict};
 use engine_model::waiver::Waiver;
 use engine_transaction::estate::EstateReading;
 use engine_transaction::transaction::Others;
+use engine_transaction::transaction::commit_order::is_empty_and_overtaken;
 use engine_transaction::transaction::conflicts::check_records;
 use values::remedy::Remedy;
 
@@ -93,12 +95,30 @@ pub async fn validate_saved_plan(
             verdicts.extend(check_lineage(&contents, facts.estate, reading));
             verdicts.extend(check_serial(&contents, reading));
             verdicts.extend(check_records(&contents, reading, others));
+            verdicts.extend(permitted_rollback(&contents));
+            // Planning can have side effects, so only the apply does it.
+            if is_empty_and_overtaken(&contents, reading) {
+                let message = "the plan has no changes, but another run has changed the estate. Its \
+                    apply plans again, and is refused unless that plan is empty too";
+                verdicts.push(Verdict::new(Stage::Records, Outcome::Warn, message));
+            }
         }
         Err(reason) => verdicts.extend(unreadable(reason)),
     }
     verdicts.extend(check_resources(&contents, facts.world, facts.waivers));
     verdicts.extend(check_upstream(&contents, facts.world, facts.waivers));
     Ok(Validation { verdicts, plan })
+}
+
+/// Names the commit that a plan undoes on purpose. Without consent, the records stage rejects it.
+fn permitted_rollback(plan: &SavedPlan) -> Option<Verdict> {
+    let planned = PlannedCommit::from_plan(plan)?;
+    if planned.consent == RollbackConsent::Missing {
+        return None;
+    }
+    let hash = planned.undoes?.hash;
+    let message = format!("the plan is a rollback, which undoes the later commit {hash:.7}");
+    Some(Verdict::new(Stage::Records, Outcome::Warn, message))
 }
 
 /// The verdicts of the stages that need the records, if those cannot be read.

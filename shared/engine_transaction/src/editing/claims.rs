@@ -73,6 +73,7 @@ impl Edits {
             (address, SetMember { version, revision, looked_at })
         };
         SavedPlan {
+            checked_out: None,
             id,
             created: now,
             expires: now,

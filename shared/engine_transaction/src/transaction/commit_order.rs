@@ -5,14 +5,14 @@
 //! begins second therefore sees the other, and yields.
 
 use super::others::Others;
-use super::rivals::{Rival, Rivals};
+use super::rivals::{Rival, Rivals, commits_of};
 use super::{Settler, Transaction, TransactionError};
 use crate::estate::{EstateHeader, EstateReading};
 use engine_model::environment::identifiers::PlanId;
 use engine_model::plan::PlanMode;
-use engine_model::record_format::body::fields::CommitApply;
+use engine_model::record_format::body::fields::{ApplyScope, CommitApply};
 use engine_model::record_format::body::{Phase, TransactionBody};
-use engine_model::saved_plan::{PlannedCommit, SavedPlan};
+use engine_model::saved_plan::{PlannedCommit, RollbackConsent, SavedPlan, UndoneCommit};
 use engine_model::source_commit::{CommitOrder, SourceCommit};
 use engine_model::state::State;
 use engine_model::verdict::{PLAN_AGAIN, RejectCode, Stage, Verdict};
@@ -25,7 +25,10 @@ use values::remedy::Remedy;
 #[derive(Clone, Debug)]
 pub struct AppliedCommit {
     pub(super) commit: SourceCommit,
+    pub(super) merged: Option<SourceCommit>,
     pub(super) has_changes: bool,
+    pub(super) scope: ApplyScope,
+    pub(super) planned_at: u64,
 }
 
 impl AppliedCommit {
@@ -33,9 +36,21 @@ impl AppliedCommit {
     pub fn from_plan(saved: &SavedPlan) -> Option<AppliedCommit> {
         let PlannedCommit { commit, reverts_drift, .. } = PlannedCommit::from_plan(saved)?;
         let plan = &saved.plan;
-        let has_changes = plan.changes_anything() || !saved.write_set.is_empty();
-        let is_listed = plan.mode != PlanMode::RefreshOnly && !reverts_drift;
-        is_listed.then_some(AppliedCommit { commit, has_changes })
+        let scope = match plan.mode {
+            PlanMode::RefreshOnly => return None,
+            _ if reverts_drift => return None,
+            _ if plan.is_partial() => ApplyScope::Part,
+            PlanMode::Normal => ApplyScope::Whole,
+            PlanMode::Destroy => ApplyScope::Destroy,
+        };
+        let merged = commits_of(saved, &commit).merged.cloned();
+        Some(AppliedCommit {
+            commit,
+            merged,
+            has_changes: saved.has_changes(),
+            scope,
+            planned_at: saved.serial,
+        })
     }
 }
 
@@ -50,21 +65,36 @@ pub fn dead_applies(header: &EstateHeader, running: &[TransactionBody]) -> BTree
     dead
 }
 
-/// The later commit that a new plan of `commit` would roll back: the last one of its line of
-/// history that has been applied.
-pub fn rolled_back_by(commit: &SourceCommit, header: &EstateHeader) -> Option<CommitApply> {
-    let applies = header.applied_commits().applies;
-    let last =
-        applies.into_iter().rfind(|apply| apply.commit.order(commit) != CommitOrder::Sibling)?;
-    (last.commit.order(commit) == CommitOrder::Later).then_some(last)
-}
-
-/// The refusal of a plan if the apply of a commit that may be a later one has overlapped it. A new
-/// plan of the same commit would then be a rollback.
+/// The refusal of a plan that undoes, or may undo, a later commit. A new plan of the same commit is
+/// no remedy for it.
 pub fn superseded(plan: &SavedPlan, header: &EstateHeader) -> Option<Verdict> {
     let rivals = Rivals::find(plan, Some(header))?;
-    let rival = rivals.applies.iter().rfind(|rival| rival.supersedes)?;
-    Some(rivals.superseded_by(rival))
+    match rivals.applies.iter().rfind(|rival| rival.supersedes) {
+        Some(rival) => Some(rivals.superseded_by(rival)),
+        None => Some(rivals.rolls_back(&rivals.undone(|_| true)?)),
+    }
+}
+
+/// Whether a plan is empty, and other runs have changed the estate since it was made. An empty plan
+/// has no write set or read set, so only a new plan can show whether it still holds.
+///
+/// It cannot if a later merge has changed the estate, because the job lacks that configuration.
+pub fn is_empty_and_overtaken(plan: &SavedPlan, reading: &EstateReading) -> bool {
+    if plan.plan.mode == PlanMode::RefreshOnly
+        || plan.has_changes()
+        || !has_changed(&plan.plan.previous, &reading.state)
+    {
+        return false;
+    }
+    let Some((planned, header)) = PlannedCommit::from_plan(plan).zip(reading.header.as_ref())
+    else {
+        return true;
+    };
+    let own = commits_of(plan, &planned.commit).on_branch();
+    !header.applied_commits().applies.iter().any(|apply| {
+        let is_new = apply.has_changes && apply.ended.is_none_or(|ended| ended > plan.serial);
+        is_new && apply.commits().on_branch().is_known_to_follow(own)
+    })
 }
 
 impl Rivals<'_> {
@@ -72,7 +102,9 @@ impl Rivals<'_> {
     /// stops a later commit.
     fn to_stop(&self, own: &AppliedCommit) -> Vec<&PlanId> {
         let stopped = self.applies.iter().filter(|rival| {
-            rival.apply.ended.is_none() && (own.has_changes || rival.order != CommitOrder::Later)
+            let may_resume = rival.order == CommitOrder::Same
+                || rival.order == CommitOrder::Later && !own.has_changes;
+            rival.apply.ended.is_none() && !may_resume
         });
         stopped.map(|rival| &rival.apply.plan).collect()
     }
@@ -84,11 +116,8 @@ impl Rivals<'_> {
         let mut running = None;
         let has_changed = LazyCell::new(|| has_changed(&self.plan.plan.previous, &reading.state));
         for rival in &self.applies {
-            let transaction = others.transaction(&rival.apply.plan);
             let is_running = others.is_running(&rival.apply.plan);
-            let is_decided = transaction.is_none_or(|body| {
-                matches!(body.phase, Phase::Executing | Phase::Done | Phase::Fenced)
-            });
+            let is_decided = is_decided(&rival.apply, others);
             // The remedy for an unknown order may be a new plan, which has to wait for the end.
             let is_final = !is_running || rival.order == CommitOrder::Later;
             if is_decided && is_final && rival.supersedes {
@@ -97,20 +126,26 @@ impl Rivals<'_> {
                 if is_decided || !rival.began_second {
                     running = Some(rival);
                 }
-            } else if is_decided && rival.apply.has_changes && (!rival.was_dead || *has_changed) {
+            } else if is_decided
+                && rival.order != CommitOrder::Same
+                && rival.apply.has_changes
+                && (!rival.was_dead || *has_changed)
+            {
                 changing = Some(rival);
             }
         }
 
         if let Some(rival) = superseding {
             Some(self.superseded_by(rival))
+        } else if let Some(undone) = self.undone(|apply| is_decided(apply, others)) {
+            Some(self.rolls_back(&undone))
         } else if let Some(rival) = changing {
             Some(self.verdict(RejectCode::Stale, rival, "has made changes for").remedy(PLAN_AGAIN))
         } else if self.is_incomplete {
             let message = format!(
                 "so many commits have been applied since this plan of commit {} was made that its \
                  order cannot be checked",
-                self.commit
+                self.planned.commit
             );
             Some(Verdict::reject(Stage::Records, RejectCode::Stale, message).remedy(PLAN_AGAIN))
         } else {
@@ -121,30 +156,59 @@ impl Rivals<'_> {
 
     fn superseded_by(&self, rival: &Rival) -> Verdict {
         let remedy = if rival.order == CommitOrder::Later {
-            format!("use commit {} instead. Only to undo it, {PLAN_AGAIN}", rival.apply.commit)
+            use_later_commit(&rival.apply.commits().on_branch().hash)
         } else {
             format!("for the latest commit of the branch, {PLAN_AGAIN}")
         };
         self.verdict(RejectCode::Stale, rival, "has applied").remedy(remedy)
     }
 
+    fn rolls_back(&self, UndoneCommit { hash, run, principal }: &UndoneCommit) -> Verdict {
+        let message = format!(
+            "the plan is a rollback that was not requested: it is for commit {}, but run {run} by \
+             {principal} has applied the later commit {hash:.7}",
+            self.planned.commit
+        );
+        Verdict::reject(Stage::Records, RejectCode::Stale, message).remedy(use_later_commit(hash))
+    }
+
     fn verdict(&self, code: RejectCode, rival: &Rival, verb: &str) -> Verdict {
-        let CommitApply { run, principal, commit, .. } = &rival.apply;
+        let CommitApply { run, principal, .. } = &rival.apply;
+        let (commit, own) = rival.apply.commits().paired_with(self.commits());
+        let mut note = "";
         let other = match rival.order {
             CommitOrder::Later => format!("the later commit {commit}"),
             CommitOrder::Earlier => format!("the earlier commit {commit}"),
-            _ if commit.branch.is_some() && commit.branch == self.commit.branch => {
-                format!("commit {commit} of the same branch")
+            CommitOrder::Same => "another plan of that commit".to_owned(),
+            CommitOrder::Unknown | CommitOrder::Sibling => {
+                // A deployment's plans never have an order, because its ledger knows that.
+                if self.planned.consent != RollbackConsent::ByApproval {
+                    note = ". The order of the two commits is unknown";
+                }
+                if commit.branch.is_some() && commit.branch == own.branch {
+                    format!("commit {commit} of the same branch")
+                } else {
+                    format!("commit {commit}, which may be of the same branch,")
+                }
             }
-            _ => format!("commit {commit}, which may be of the same branch,"),
         };
         let when = if code == RejectCode::Busy { "now" } else { "since the plan was made" };
         let message = format!(
-            "the plan is for commit {}, but run {run} by {principal} {verb} {other} {when}",
-            self.commit
+            "the plan is for commit {own}, but run {run} by {principal} {verb} {other} {when}{note}"
         );
         Verdict::reject(Stage::Records, code, message)
     }
+}
+
+fn use_later_commit(hash: &str) -> String {
+    format!("use commit {hash:.7} instead. Only to undo it, {}", Remedy::RollBack)
+}
+
+/// Whether an apply has passed its checks.
+fn is_decided(apply: &CommitApply, others: &Others) -> bool {
+    let transaction = others.transaction(&apply.plan);
+    transaction
+        .is_none_or(|body| matches!(body.phase, Phase::Executing | Phase::Done | Phase::Fenced))
 }
 
 /// Whether any object or output differs.

@@ -34,6 +34,7 @@ mod references;
 mod reservation;
 mod result;
 mod rivals;
+pub mod rollbacks;
 mod settling;
 mod takeover;
 mod turns;
@@ -170,13 +171,18 @@ impl Transaction {
                     header.serial += 1;
                     header.under_way.push(plan.clone());
                 }
-                if let Some(AppliedCommit { commit, has_changes }) = commit.clone() {
+                if let Some(AppliedCommit { commit, merged, has_changes, scope, planned_at }) =
+                    commit.clone()
+                {
                     let apply = CommitApply {
                         plan: plan.clone(),
                         run: run.clone(),
                         principal: principal.clone(),
                         commit,
+                        merged,
                         has_changes,
+                        scope,
+                        planned_at: Some(planned_at),
                         attempt,
                         ended: None,
                     };

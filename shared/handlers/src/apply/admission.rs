@@ -1,9 +1,8 @@
 //! Decides whether a plan can be trusted, before an apply writes anything.
 
-use super::{ApplyOutcome, PlanToApply, rejected};
+use super::{ApplyOutcome, Parameters, PlanToApply, rejected};
 use crate::context::OperationContext;
 use backends::RunError;
-use engine_model::environment::identifiers::RunId;
 use engine_model::record_format::body::{Phase, UNSAVED};
 use engine_model::saved_plan::authenticity::{AuthenticityFacts, authenticate};
 use engine_model::saved_plan::{ENGINE_VERSION, PlanVerifier, SavedPlan, UnverifiedPlan};
@@ -27,7 +26,7 @@ pub(super) struct Admitted {
 pub(super) async fn admit(
     context: &OperationContext,
     plan: PlanToApply<'_>,
-    run: &RunId,
+    parameters: &Parameters<'_>,
 ) -> Result<ControlFlow<Box<ApplyOutcome>, Box<Admitted>>, RunError> {
     match plan {
         PlanToApply::InMemory { plan, paused } => Ok(Continue(Box::new(Admitted {
@@ -38,7 +37,9 @@ pub(super) async fn admit(
             reread: paused,
             is_decided: false,
         }))),
-        PlanToApply::Saved { bytes, verifier } => admit_file(context, bytes, verifier, run).await,
+        PlanToApply::Saved { bytes, verifier } => {
+            admit_file(context, bytes, verifier, parameters).await
+        }
     }
 }
 
@@ -46,9 +47,11 @@ async fn admit_file(
     context: &OperationContext,
     bytes: &[u8],
     verifier: &dyn PlanVerifier,
-    run: &RunId,
+    parameters: &Parameters<'_>,
 ) -> Result<ControlFlow<Box<ApplyOutcome>, Box<Admitted>>, RunError> {
-    let plan = UnverifiedPlan::parse(bytes)?;
+    let run = &parameters.run;
+    let commit = parameters.checked_out.as_ref().map(|checkout| checkout.commit.clone());
+    let plan = UnverifiedPlan::parse(bytes)?.in_checkout(commit);
     let contents = plan.contents_for_showing().clone();
     let transaction = Transaction::find(&context.estate, &contents.id).await?;
     if let Some(transaction) = &transaction
@@ -62,8 +65,10 @@ async fn admit_file(
             ApplyOutcome { applied, diagnostics, progress, header, in_doubt, ..unchanged };
         return Ok(Break(Box::new(outcome)));
     }
-    // A later commit ends an interrupted apply. A new plan of this commit would undo it.
-    if transaction.as_ref().is_some_and(|transaction| transaction.phase == Phase::Fenced)
+    // A later commit may be why the plan was rejected, or its interrupted apply was ended. The
+    // usual advice for a used plan, to make a new one, would undo that commit.
+    if let Some(transaction) = &transaction
+        && matches!(transaction.phase, Phase::Fenced | Phase::Rejected)
         && let Some(header) = context.estate.read_header().await?
         && let Some(refusal) = commit_order::superseded(&contents, &header)
     {

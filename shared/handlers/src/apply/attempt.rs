@@ -177,6 +177,11 @@ impl<'a> Attempt<'a> {
             context: &starts.restocking(self.context, &self.saved.plan),
             saved: &self.saved,
             ephemeral: &self.parameters.ephemeral,
+            merged: self
+                .parameters
+                .checked_out
+                .as_ref()
+                .and_then(|checkout| checkout.merged.as_ref()),
             reread: self.reread,
             waivers: self.parameters.waivers,
         };

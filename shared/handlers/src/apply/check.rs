@@ -1,5 +1,6 @@
 //! The checks that an apply makes before its first change.
 
+use super::empty_plan::{self, MergedConfiguration};
 use crate::context::OperationContext;
 use crate::validate::{replan, require_uninterrupted};
 use backends::RunError;
@@ -20,6 +21,7 @@ pub(super) struct Check<'a> {
     pub(super) context: &'a OperationContext,
     pub(super) saved: &'a SavedPlan,
     pub(super) ephemeral: &'a Variables,
+    pub(super) merged: Option<&'a MergedConfiguration>,
     pub(super) reread: bool,
     pub(super) waivers: &'a [Waiver],
     pub(super) settler: ProviderSettler,
@@ -68,6 +70,10 @@ impl Check<'_> {
         verdicts.extend(check_resources(saved, read, waivers));
         verdicts.extend(check_upstream(saved, read, waivers));
         let (replanning, errors) = replanned.unzip();
+        if !verdicts.iter().any(Verdict::is_reject) {
+            let check = empty_plan::check(context, saved, self.ephemeral, self.merged, &reading);
+            verdicts.extend(check.await?);
+        }
         let commands = PlannedCommands::from_plan(saved);
         if !commands.is_empty() && !verdicts.iter().any(Verdict::is_reject) {
             verdicts.extend(transaction.hold_commands(&commands.unfinished).await?);

@@ -4,9 +4,11 @@ mod admission;
 mod attempt;
 mod check;
 mod commands;
+mod empty_plan;
 mod estate_turn;
 
 pub use commands::{CommandFailure, CommandRunner, Outputs};
+pub use empty_plan::MergedConfiguration;
 
 use crate::bucket_upkeep;
 use crate::context::OperationContext;
@@ -25,6 +27,7 @@ use engine_model::environment::stop::Deadline;
 use engine_model::plan::options::Variables;
 use engine_model::saved_plan::{PlanVerifier, PlannedCommands, SavedPlan};
 use engine_model::source::{self, Source};
+use engine_model::source_commit::SourceCommit;
 use engine_model::target::Target;
 use engine_model::verdict::Verdict;
 use engine_model::waiver::Waiver;
@@ -61,6 +64,8 @@ pub enum PlanToApply<'a> {
 pub struct ApplyRequest<'a> {
     /// The plan to check and apply.
     pub plan: PlanToApply<'a>,
+    /// The job's checkout, if it applies a plan that another job may have made.
+    pub checked_out: Option<CheckedOut>,
     /// The run that applies the plan.
     pub run: RunId,
     /// The principal that started the run.
@@ -82,8 +87,17 @@ pub struct ApplyRequest<'a> {
     pub timing: Option<CallTiming>,
 }
 
+/// The checkout of a job that applies a saved plan.
+#[derive(Clone)]
+pub struct CheckedOut {
+    pub commit: SourceCommit,
+    /// Only needed if the plan is empty, and the commit has merged the planned one.
+    pub merged: Option<MergedConfiguration>,
+}
+
 /// An [`ApplyRequest`] without its plan.
 struct Parameters<'a> {
+    checked_out: Option<CheckedOut>,
     run: RunId,
     principal: Principal,
     approved_by: Option<Principal>,
@@ -98,6 +112,7 @@ impl<'a> ApplyRequest<'a> {
     fn split(self) -> (PlanToApply<'a>, Parameters<'a>) {
         let ApplyRequest {
             plan,
+            checked_out,
             run,
             principal,
             approved_by,
@@ -107,8 +122,17 @@ impl<'a> ApplyRequest<'a> {
             spill,
             timing,
         } = self;
-        let parameters =
-            Parameters { run, principal, approved_by, deadline, ephemeral, waivers, spill, timing };
+        let parameters = Parameters {
+            checked_out,
+            run,
+            principal,
+            approved_by,
+            deadline,
+            ephemeral,
+            waivers,
+            spill,
+            timing,
+        };
         (plan, parameters)
     }
 }
@@ -185,7 +209,7 @@ async fn check_and_apply(
     starts: EarlyStarts,
 ) -> Result<ApplyOutcome, RunError> {
     let (plan, parameters) = request.split();
-    let admitted = match admit(context, plan, &parameters.run).await? {
+    let admitted = match admit(context, plan, &parameters).await? {
         Continue(admitted) => *admitted,
         // Nothing is written for a plan that is not authentic or is already committed.
         Break(outcome) => return Ok(*outcome),

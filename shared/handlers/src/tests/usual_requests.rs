@@ -26,6 +26,7 @@ pub(crate) fn to_plan(source: Source) -> PlanRequest {
 pub(crate) fn to_apply<'a>(plan: PlanToApply<'a>, run: &str) -> ApplyRequest<'a> {
     ApplyRequest {
         plan,
+        checked_out: None,
         run: RunId::from_stored(run),
         principal: Principal::from_stored("somebody"),
         approved_by: None,

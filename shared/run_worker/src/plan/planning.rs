@@ -12,7 +12,7 @@ use crate::{
 use engine_apply::applying::skipped_changes_warning;
 use engine_model::plan::clean::{RefreshScope, SuspectedDrift};
 use engine_model::plan::options::{AbsentInstances, PlanOptions};
-use engine_model::saved_plan::{PlannedCommit, SavedPlan};
+use engine_model::saved_plan::{PlannedCommit, RollbackConsent, SavedPlan};
 use engine_model::source_commit::{Branch, SourceCommit};
 use engine_model::verdict::Verdict;
 use handlers::plan::{PlanKind, PlanRequest};
@@ -197,5 +197,5 @@ fn planned_commit(step: &Step<'_>) -> Option<PlannedCommit> {
         ..SourceCommit::default()
     };
     let reverts_drift = step.state.kind() == RunKind::AutomaticRevert;
-    Some(PlannedCommit { reverts_drift, ..commit.into() })
+    Some(PlannedCommit { reverts_drift, consent: RollbackConsent::ByApproval, ..commit.into() })
 }

@@ -300,6 +300,7 @@ impl Scenario {
         };
         let request = ApplyRequest {
             plan: PlanToApply::Saved { bytes: &made_plan.bytes, verifier: &key },
+            checked_out: None,
             run,
             principal: Principal::from_stored(format!("p{}", made_plan.number)),
             approved_by: None,

@@ -172,6 +172,7 @@ pub fn plan() -> SavedPlan {
         looked_at: LookedAt::Paths(Vec::new()),
     };
     SavedPlan {
+        checked_out: None,
         id: PlanId::from_stored("plan-1"),
         created: NOW,
         expires: NOW + DAY,

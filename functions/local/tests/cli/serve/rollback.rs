@@ -171,3 +171,20 @@ fn a_local_apply_says_that_it_bypasses_the_deployment() {
     let destroyed = team.plumb("olga", "network", &["destroy", "-auto-approve"]);
     assert!(destroyed.stderr.contains("submit -apply -destroy"), "{}", destroyed.stderr);
 }
+
+#[test]
+fn a_run_that_undoes_the_clis_later_commit_needs_an_approval() {
+    let team = Team::new(&[("app", "", "approvals = { required = false }")]);
+    team.push(&[("app", ONE)]);
+    team.run_where("app", |run| run["status"] == "applied");
+    team.git(&["switch", "-qc", "hotfix"]);
+    let hotfix = team.commit(&[("app", TWO)]);
+    let apply = ["-chdir=app", "apply", "-auto-approve"];
+    let applied = team.laptop.scene.run_with(&apply, &[("PATH", crate::search_path())], "");
+    assert_eq!(applied.code, 0, "{}", applied.stderr);
+
+    team.succeed("olga", "app", &["submit", "-apply", "main"]);
+    let waiting = team.waiting("app");
+    assert_says(&waiting, &hotfix[..7]);
+    assert_eq!(team.apply("app")["changes"]["destroy"], 1);
+}

@@ -286,6 +286,7 @@ impl PlanForm {
         let files =
             self.files.into_iter().map(|(path, content)| (path, Bytes::from(content.into_vec())));
         Ok(SavedPlan {
+            checked_out: None,
             id: self.id,
             created: self.created,
             expires: self.expires,

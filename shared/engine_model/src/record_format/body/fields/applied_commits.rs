@@ -1,7 +1,7 @@
 //! The commits that an estate has applied lately, or is applying.
 
 use crate::environment::identifiers::{PlanId, Principal, RunId};
-use crate::source_commit::SourceCommit;
+use crate::source_commit::{JobCommits, SourceCommit};
 use serde::{Deserialize, Serialize};
 
 /// How many ended applies are kept.
@@ -23,12 +23,39 @@ pub struct CommitApply {
     pub run: RunId,
     pub principal: Principal,
     pub commit: SourceCommit,
+    /// See [`JobCommits::merged`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub merged: Option<SourceCommit>,
     pub has_changes: bool,
+    #[serde(default, skip_serializing_if = "ApplyScope::is_whole")]
+    pub scope: ApplyScope,
+    /// The estate's serial when the plan was made.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub planned_at: Option<u64>,
     /// The number of the transaction's latest attempt.
     #[serde(default)]
     pub attempt: u32,
     /// The estate's serial once the transaction had ended.
     pub ended: Option<u64>,
+}
+
+/// What a successful apply leaves of the commits before it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ApplyScope {
+    /// The estate is as the plan's commit describes it.
+    #[default]
+    Whole,
+    /// The plan has targets, or defers changes.
+    Part,
+    /// The plan destroys everything.
+    Destroy,
+}
+
+impl ApplyScope {
+    fn is_whole(&self) -> bool {
+        *self == ApplyScope::Whole
+    }
 }
 
 impl AppliedCommits {
@@ -71,9 +98,15 @@ impl AppliedCommits {
 }
 
 impl CommitApply {
+    pub fn commits(&self) -> JobCommits<'_> {
+        JobCommits { planned: &self.commit, merged: self.merged.as_ref() }
+    }
+
     /// Whether every plan that the earlier apply makes stale is also stale because of this one.
     fn makes_redundant(&self, earlier: &CommitApply) -> bool {
         earlier.commit == self.commit
+            && earlier.merged == self.merged
+            && earlier.scope == self.scope
             && earlier.ended.is_some()
             && (self.has_changes || !earlier.has_changes)
     }

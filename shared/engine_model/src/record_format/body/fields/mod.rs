@@ -20,7 +20,7 @@ mod references;
 mod result;
 mod updating;
 
-pub use applied_commits::{AppliedCommits, CommitApply};
+pub use applied_commits::{AppliedCommits, ApplyScope, CommitApply};
 pub use call::{CreateIntent, IntendedValues, SavedFor};
 pub use commands::{
     CommandId, CommandMoment, CommandsRecord, ListedAction, Unfinished, UnfinishedCommand,

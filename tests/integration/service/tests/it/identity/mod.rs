@@ -169,6 +169,7 @@ impl Case {
         assert!(validated.passes, "{:?}", validated.verdicts);
         let request = ApplyRequest {
             plan: PlanToApply::Saved { bytes: &bytes, verifier: &key },
+            checked_out: None,
             run: RunId::from_stored("run"),
             principal: Principal::from_stored("ci"),
             approved_by: None,

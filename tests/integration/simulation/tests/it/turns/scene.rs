@@ -198,6 +198,7 @@ impl Apply {
         let started = context.environment.clock.now();
         let request = ApplyRequest {
             plan,
+            checked_out: None,
             run: RunId::from_stored(format!("of-{}", self.who)),
             principal: Principal::from_stored(self.who),
             approved_by: None,

@@ -115,7 +115,9 @@ async fn renaming_a_data_source_does_not_undo_a_change_of_its_input() {
         let rename = estate.plan(&commit(1, "e", other)).await;
         for [first, second] in [[&input, &rename], [&rename, &input]] {
             let estate = estate.copy(Dice::new(1)).await;
-            assert_eq!([estate.apply(first).await, estate.apply(second).await], [[], []]);
+            assert_eq!(estate.apply(first).await, []);
+            // An empty plan is made again, and then has a change.
+            assert_eq!(estate.apply(second).await.is_empty(), second.has_changes());
             assert_eq!(output(&estate).await, "72");
         }
     }

@@ -13,7 +13,8 @@ use super::kill::KILL_POINTS;
 use super::oracle::{Checked, Fault, Snapshot, require};
 use super::repository::{Checkout, NewCommit, Repository};
 use super::{Base, search, seeds};
-use engine_model::saved_plan::SavedPlan;
+use engine_model::plan::options::Variables;
+use engine_model::saved_plan::{PlannedCommit, RollbackConsent, SavedPlan};
 use engine_model::verdict::{RejectCode, Verdict};
 use simulation::dice::Dice;
 
@@ -120,13 +121,22 @@ impl Story {
                 Times::Falling => -60,
             };
             commits.push(NewCommit {
-                branch: "main",
-                parent: index.checked_sub(1),
+                branch: "main".into(),
+                parents: Vec::from_iter(index.checked_sub(1)),
                 time: 1_000_000 + seconds * index as i64,
                 files: files(commit),
             });
         }
         Repository::new(&commits)
+    }
+
+    /// Whether two checkouts show more of the order than times that could be of two branches.
+    fn proves_order(&self, earlier: usize, later: usize) -> bool {
+        let has_parent = self.checkouts[later] != Checkout::ArchiveJob && earlier + 1 == later;
+        let is_one_pipeline = self.checkouts[earlier] == self.checkouts[later];
+        self.checkouts[later].has_history()
+            || has_parent
+            || is_one_pipeline && self.shows_order(earlier, later)
     }
 
     /// Whether the checkouts of two commits show which of them is the later one.
@@ -187,6 +197,8 @@ fn steps(latest: usize, dice: &mut Dice) -> Vec<Step> {
 struct Waiting {
     saved: SavedPlan,
     applied_since: Vec<usize>,
+    /// The later commits that had passed their checks before it, if it has changes.
+    undone: Vec<usize>,
     precedes_kill: bool,
 }
 
@@ -197,6 +209,7 @@ struct Run<'a> {
     plans: Vec<Option<Waiting>>,
     /// The commits whose applies have succeeded.
     applied: Vec<usize>,
+    passed_checks: Vec<usize>,
     killed: Option<usize>,
 }
 
@@ -211,8 +224,14 @@ impl Run<'_> {
         match step {
             Step::Plan(index) => {
                 let (saved, _) = self.plan(index).await;
-                self.plans[index] =
-                    Some(Waiting { saved, applied_since: Vec::new(), precedes_kill: false });
+                let mut undone = self.passed_checks.clone();
+                undone.retain(|other| *other > index && saved.plan.changes_anything());
+                self.plans[index] = Some(Waiting {
+                    saved,
+                    applied_since: Vec::new(),
+                    undone,
+                    precedes_kill: false,
+                });
                 Ok(())
             }
             Step::Apply(index) => self.apply(index).await,
@@ -298,6 +317,7 @@ impl Run<'_> {
     }
 
     fn note_passed_checks(&mut self, index: usize) {
+        self.passed_checks.push(index);
         for plan in self.plans.iter_mut().flatten() {
             plan.applied_since.push(index);
         }
@@ -311,6 +331,7 @@ impl Run<'_> {
                 || self.waiting(*other).saved.plan.changes_anything()
                 || !self.story.shows_order(*other, index)
         });
+        causes.extend(&self.waiting(index).undone);
         require(!causes.is_empty(), Fault::NeedlessRefusal, format!("{index}: {refusals:?}"))?;
         let text = String::from_iter(refusals.iter().map(ToString::to_string));
         let names = |commit: &usize| text.contains(&self.repository.hashes[*commit][..7]);
@@ -321,25 +342,45 @@ impl Run<'_> {
         Snapshot::new(self.estate.cloud(), &*self.estate.state().await)
     }
 
-    /// A new plan of a commit applies, and warns if it goes back.
+    /// A new plan of a commit applies. If it goes back, it has to be requested as a rollback.
     async fn check_new_plan(&self, index: usize) -> Checked {
         let (saved, warnings) = self.plan(index).await;
+        let mut refusals = self.estate.apply(&saved).await;
         if self.killed.is_none() {
-            self.check_warning(index, &saved, &warnings)?;
+            self.check_rollback(index, &saved, &warnings, &refusals)?;
         }
-        let refusals = self.estate.apply(&saved).await;
+        let mut begun = self.applied.iter().chain(&self.killed);
+        if !refusals.is_empty() && begun.any(|other| *other > index) {
+            let commit = self.repository.check_out(index, self.story.checkouts[index]);
+            let commit = PlannedCommit { consent: RollbackConsent::Given, ..commit.into() };
+            let files = files(&self.story.commits[index]);
+            let (saved, _) = self.estate.plan_with(&files, Some(commit), Variables::new()).await;
+            refusals = self.estate.apply(&saved).await;
+        }
         require(refusals.is_empty(), Fault::NeedlessRefusal, format!("{index}: {refusals:?}"))?;
         self.snapshot().await.check_matches(&self.story.commits[index])
     }
 
-    fn check_warning(&self, index: usize, saved: &SavedPlan, warnings: &str) -> Checked {
+    fn check_rollback(
+        &self,
+        index: usize,
+        saved: &SavedPlan,
+        warnings: &str,
+        refusals: &[Verdict],
+    ) -> Checked {
         let last = self.applied[self.applied.len() - 1];
-        let warns = warnings.contains("rollback");
-        if index < last && self.story.shows_order(index, last) && saved.plan.changes_anything() {
-            require(warns, Fault::UnclearMessage, format!("no warning for {index} after {last}"))?;
+        if index < last && self.story.proves_order(index, last) && saved.plan.changes_anything() {
+            require(
+                !refusals.is_empty(),
+                Fault::UndoesLaterCommit,
+                format!("{index} after {last}"),
+            )?;
         }
-        let is_latest = self.applied.iter().all(|applied| *applied <= index);
-        require(!(warns && is_latest), Fault::UnclearMessage, warnings)
+        require(
+            warnings.contains("rollback") != refusals.is_empty(),
+            Fault::UnclearMessage,
+            warnings,
+        )
     }
 }
 
@@ -356,6 +397,7 @@ async fn check(base: &Base, seed: u64) -> Checked {
         estate: base.estate.copy(dice.fork()).await,
         plans: story.commits.iter().map(|_| None).collect(),
         applied: Vec::new(),
+        passed_checks: Vec::new(),
         killed: None,
     };
     let mut refusals = Ok(());

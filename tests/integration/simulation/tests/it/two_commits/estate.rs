@@ -13,7 +13,7 @@ use engine_model::plan::clean::SuspectedDrift;
 use engine_model::plan::options::{PlanOptions, Variables};
 use engine_model::record_format::body::Phase;
 use engine_model::record_format::key::EstateName;
-use engine_model::saved_plan::{DEFAULT_EXPIRY, HmacKey, SavedPlan};
+use engine_model::saved_plan::{DEFAULT_EXPIRY, HmacKey, PlannedCommit, SavedPlan};
 use engine_model::source::{self, Modules};
 use engine_model::source_commit::SourceCommit;
 use engine_model::state::State;
@@ -25,12 +25,13 @@ use engine_transaction::editing::relocate;
 use engine_transaction::estate::{Estate, EstateReading};
 use engine_transaction::transaction::TransactionError;
 use handlers::OperationContext;
-use handlers::apply::{ApplyOutcome, ApplyRequest, PlanToApply};
+use handlers::apply::{ApplyOutcome, ApplyRequest, CheckedOut, MergedConfiguration, PlanToApply};
 use handlers::plan::{PlanKind, PlanRequest};
 use handlers::refresh::RefreshSettings;
 use handlers::state_edits::edit::Editor;
 use language::files::Memory;
 use language::module::{LoadInputs, Queries};
+use language::variables::{InputValue, ValueSource};
 use records::{Key, MemoryStore, RecordStore};
 use simulation::dice::Dice;
 use std::collections::BTreeMap;
@@ -40,6 +41,7 @@ use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use test_kit::{HookedStore, StoreCall};
+use values::Value;
 
 struct Seeded(Mutex<Dice>);
 
@@ -258,6 +260,29 @@ impl MemoryEstate {
         files: &Files,
         commit: Option<SourceCommit>,
     ) -> (SavedPlan, String) {
+        self.plan_with(files, commit.map(Into::into), Variables::new()).await
+    }
+
+    pub(super) async fn plan_with_variables(
+        &self,
+        files: &Files,
+        commit: Option<SourceCommit>,
+        values: impl Iterator<Item = (String, u64)>,
+    ) -> SavedPlan {
+        let mut variables = Variables::new();
+        for (name, number) in values {
+            let value = Value::from(number.to_string());
+            variables.insert(name.into(), InputValue { value, source: ValueSource::CommandLine });
+        }
+        self.plan_with(files, commit.map(Into::into), variables).await.0
+    }
+
+    pub(super) async fn plan_with(
+        &self,
+        files: &Files,
+        commit: Option<PlannedCommit>,
+        variables: Variables,
+    ) -> (SavedPlan, String) {
         let context = self.context(files.iter().map(|(path, text)| (&**path, &**text)).collect());
         let (source, diagnostics) = source::read(
             &LoadInputs::new(&*context.environment.files),
@@ -267,13 +292,13 @@ impl MemoryEstate {
         assert!(!diagnostics.has_errors(), "{files:?}\n{diagnostics:?}");
         let request = PlanRequest {
             source,
-            variables: Variables::new(),
+            variables,
             options: PlanOptions::default(),
             new_estate: NewEstate::NotDeclared,
             expiry: DEFAULT_EXPIRY,
             refresh: RefreshSettings::WITHOUT_INDEX,
             suspected_drift: SuspectedDrift::default(),
-            commit: commit.map(Into::into),
+            commit,
         };
         let outcome =
             Box::pin(handlers::plan::plan(&context, request, PlanKind::Ordinary)).await.unwrap();
@@ -283,7 +308,17 @@ impl MemoryEstate {
 
     /// Saves and applies a plan. Returns the verdicts that refuse it.
     pub(super) async fn apply(&self, plan: &SavedPlan) -> Vec<Verdict> {
-        let outcome = match apply_as("run", &self.context(Memory::default()), plan).await {
+        self.apply_from(plan, None).await
+    }
+
+    /// Like `apply`, in a job that has this checkout.
+    pub(super) async fn apply_from(
+        &self,
+        plan: &SavedPlan,
+        checked_out: Option<CheckedOut>,
+    ) -> Vec<Verdict> {
+        let context = self.context(Memory::default());
+        let outcome = match apply_as("run", &context, plan, checked_out).await {
             // Another apply has taken a killed one over, just as that was tried again.
             Err(RunError::Transaction(
                 error @ TransactionError::Used { phase: Phase::Fenced, .. },
@@ -298,7 +333,7 @@ impl MemoryEstate {
     }
 
     pub(super) async fn try_apply(&self, plan: &SavedPlan) -> ApplyOutcome {
-        apply_as("run", &self.context(Memory::default()), plan).await.unwrap()
+        apply_as("run", &self.context(Memory::default()), plan, None).await.unwrap()
     }
 
     /// Kills an apply, and lets its lease end. Returns whether it had passed its checks.
@@ -306,21 +341,33 @@ impl MemoryEstate {
         let kill = Kill::at(point);
         let context =
             self.context_with(Arc::new(kill.wrap(self.store.hooked())), Memory::default());
-        let has_passed_checks = kill.run(Box::pin(apply_as("killed", &context, plan))).await;
+        let has_passed_checks = kill.run(Box::pin(apply_as("killed", &context, plan, None))).await;
         self.now.fetch_add(600, Ordering::Relaxed);
         has_passed_checks
     }
+}
+
+/// The checkout of a job, as the CLI passes it on.
+pub(super) fn checked_out(commit: SourceCommit, files: &Files, plan: &SavedPlan) -> CheckedOut {
+    let files: Memory = files.iter().map(|(path, text)| (&**path, &**text)).collect();
+    let (source, _) = source::read(&LoadInputs::new(&files), Modules::All, Queries::Ignored);
+    let planned = PlannedCommit::from_plan(plan).unwrap().commit;
+    let merged =
+        MergedConfiguration { configuration: source.configuration, variables: Variables::new() };
+    CheckedOut { merged: commit.may_be_merge_of(&planned).then_some(merged), commit }
 }
 
 async fn apply_as(
     run: &str,
     context: &OperationContext,
     plan: &SavedPlan,
+    checked_out: Option<CheckedOut>,
 ) -> Result<ApplyOutcome, RunError> {
     let key = HmacKey::new([7; 32]);
     let bytes = plan.encode(&key).await.unwrap().bytes;
     let request = ApplyRequest {
         plan: PlanToApply::Saved { bytes: &bytes, verifier: &key },
+        checked_out,
         run: RunId::from_stored(format!("{run}-{}", plan.id)),
         principal: Principal::from_stored("ada"),
         approved_by: None,

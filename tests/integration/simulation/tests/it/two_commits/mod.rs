@@ -1,6 +1,7 @@
 //! Two commits, consecutive or on separate branches, are planned against one state, and applied in
 //! either order or at once. The [oracle] then looks at the cloud. Independent plans must both
-//! apply. These plans know no commit. [`descendants`] and [`services`] plan in real clones.
+//! apply. These plans know no commit. [`descendants`], [`pipelines`] and [`services`] plan in real
+//! clones.
 //!
 //! `TWO_COMMITS_SEEDS=FIRST..END` selects the seeds. With a single seed, the commits are printed.
 
@@ -16,6 +17,7 @@ mod files;
 mod kill;
 mod oracle;
 mod overlaps;
+mod pipelines;
 mod planned;
 mod repository;
 mod services;
@@ -156,8 +158,14 @@ impl Base {
             {
                 self.check_merge(&estate, &outcome, &merged).await?;
             }
-            let may_be_refused =
-                !are_independent && (order == Order::AtOnce || refusals[0].is_empty());
+            // An empty plan claims that the whole estate matches its commit.
+            let is_outdated = |index: usize| {
+                !refusals[index].is_empty()
+                    && !saved[index].has_changes()
+                    && saved[1 - index].has_changes()
+            };
+            let may_be_refused = (!are_independent || is_outdated(0) || is_outdated(1))
+                && (order == Order::AtOnce || refusals[0].is_empty());
             require(count == 2 || may_be_refused, Fault::NeedlessRefusal, "a plan")?;
             outcome.check_attachments()
         };

@@ -25,6 +25,7 @@ pub(super) enum Fault {
     MissingObject,
     /// An object or an output differs from what the commit declares, or is not declared.
     OtherCommit,
+    UndoesLaterCommit,
     UnclearMessage,
 }
 

@@ -9,9 +9,10 @@ use std::process::{Command, Stdio};
 use tempfile::TempDir;
 
 pub(super) struct NewCommit {
-    pub(super) branch: &'static str,
-    /// The index of an earlier commit.
-    pub(super) parent: Option<usize>,
+    /// The name of a branch, or a whole reference.
+    pub(super) branch: String,
+    /// The indexes of earlier commits.
+    pub(super) parents: Vec<usize>,
     pub(super) time: i64,
     pub(super) files: Files,
 }
@@ -20,22 +21,26 @@ pub(super) struct NewCommit {
 pub(super) enum Checkout {
     Full,
     FullDetached,
+    FullJob,
     Shallow,
     /// A shallow clone with a detached head, whose branch only a variable names.
     ShallowJob,
     /// A job whose image has no Git.
     ArchiveJob,
+    /// The same, with a CI system that has the commit's time.
+    TimedArchiveJob,
 }
 
 impl Checkout {
     pub(super) fn has_history(self) -> bool {
-        matches!(self, Checkout::Full | Checkout::FullDetached)
+        matches!(self, Checkout::Full | Checkout::FullDetached | Checkout::FullJob)
     }
 }
 
 pub(super) struct Repository {
     folder: TempDir,
-    branches: Vec<&'static str>,
+    branches: Vec<String>,
+    times: Vec<i64>,
     pub(super) hashes: Vec<String>,
 }
 
@@ -60,13 +65,13 @@ impl Repository {
     pub(super) fn new(commits: &[NewCommit]) -> Repository {
         let folder = TempDir::new().unwrap();
         let mut script = String::new();
-        for (index, NewCommit { parent, time, files, .. }) in commits.iter().enumerate() {
+        for (index, NewCommit { parents, time, files, .. }) in commits.iter().enumerate() {
             let message = format!("Commit {index}");
             script += &format!("commit refs/heads/at/{index}\nmark :{}\n", index + 1);
             script += &format!("committer Ada <ada@example.com> {time} +0000\n");
             script += &format!("data {}\n{message}\n", message.len());
-            if let Some(parent) = parent {
-                script += &format!("from :{}\n", parent + 1);
+            for (keyword, parent) in ["from", "merge"].iter().zip(parents) {
+                script += &format!("{keyword} :{}\n", parent + 1);
             }
             script += "deleteall\n";
             for (path, text) in files {
@@ -77,15 +82,16 @@ impl Repository {
         git(&folder.path().join("origin"), &["fast-import", "--export-marks=../marks"], &script);
         let marks = std::fs::read_to_string(folder.path().join("marks")).unwrap();
         let hashes = marks.lines().map(|line| line.split_once(' ').unwrap().1.to_owned()).collect();
-        Repository { folder, branches: commits.iter().map(|new| new.branch).collect(), hashes }
+        let branches = commits.iter().map(|new| new.branch.clone()).collect();
+        Repository { folder, branches, times: commits.iter().map(|new| new.time).collect(), hashes }
     }
 
     /// The commit as the CLI finds it in a new checkout, which lacks all later commits.
     pub(super) fn check_out(&self, index: usize, checkout: Checkout) -> SourceCommit {
         let clone = TempDir::new_in(self.folder.path()).unwrap();
         let hash = &self.hashes[index];
-        let branch = self.branches[index];
-        if checkout != Checkout::ArchiveJob {
+        let branch = &self.branches[index];
+        if !matches!(checkout, Checkout::ArchiveJob | Checkout::TimedArchiveJob) {
             let origin = format!("file://{}/origin", self.folder.path().display());
             let depth = if checkout.has_history() { "--single-branch" } else { "--depth=1" };
             let at = format!("--branch=at/{index}");
@@ -97,9 +103,15 @@ impl Repository {
             }
         }
         let mut variables = BTreeMap::new();
-        if matches!(checkout, Checkout::ShallowJob | Checkout::ArchiveJob) {
+        if matches!(checkout, Checkout::FullJob | Checkout::ShallowJob | Checkout::ArchiveJob) {
+            let prefix = if branch.starts_with("refs/") { "" } else { "refs/heads/" };
             variables.insert("GITHUB_SHA", hash.clone());
-            variables.insert("GITHUB_REF", format!("refs/heads/{branch}"));
+            variables.insert("GITHUB_REF", format!("{prefix}{branch}"));
+        } else if checkout == Checkout::TimedArchiveJob {
+            let time = jiff::Timestamp::from_second(self.times[index]).unwrap();
+            variables.insert("CI_COMMIT_SHA", hash.clone());
+            variables.insert("CI_COMMIT_REF_NAME", branch.clone());
+            variables.insert("CI_COMMIT_TIMESTAMP", time.to_string());
         }
         backends::checkout::commit_in(clone.path(), &|name| variables.get(name).cloned()).unwrap()
     }

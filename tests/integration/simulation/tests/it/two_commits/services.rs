@@ -229,9 +229,14 @@ async fn check(seed: u64) -> Checked {
 
     let [left, right] = edits.map(|edit| layout.files(&edit.on(&base).unwrap()));
     let commits = [
-        NewCommit { branch: "main", parent: None, time: 1, files: layout.files(&base) },
-        NewCommit { branch: "left", parent: Some(0), time: 2, files: left },
-        NewCommit { branch: "right", parent: Some(0), time: 3, files: right },
+        NewCommit {
+            branch: "main".into(),
+            parents: Vec::new(),
+            time: 1,
+            files: layout.files(&base),
+        },
+        NewCommit { branch: "left".into(), parents: vec![0], time: 2, files: left },
+        NewCommit { branch: "right".into(), parents: vec![0], time: 3, files: right },
     ];
     let repository = Repository::new(&commits);
     let estate = MemoryEstate::new(dice.fork());
