@@ -201,7 +201,6 @@ fn work_graph<'a>(
     // The data sources of checks are read after all deletions, so no deletion can wait for them.
     parts.retain(|part| !is_in_check(configuration, &part.change.address));
     deletion_order::order(&mut graph, plan, &parts);
-    deletion_order::delete_namesakes_first(configuration, plan, &mut graph, &parts);
     settle_before_checks(configuration, &mut graph);
     (graph, parts, before_replacements)
 }

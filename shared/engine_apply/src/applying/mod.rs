@@ -57,6 +57,7 @@ pub(crate) use adoption::complete_adopted;
 use engine_evaluate::destroy_rules::is_marked_after_apply;
 use engine_evaluate::removed::RemovedProvisioners;
 use engine_model::applied::{Applied, Ending};
+use engine_model::plan::options::Renames;
 use engine_model::state::InstanceState;
 pub(crate) use graph::rehearse;
 pub use graph::skipped_changes_warning;
@@ -64,6 +65,7 @@ pub(crate) use object_keys::record_object_keys;
 pub use options::{ApplyOptions, PollConfig};
 pub(crate) use parents::Parents;
 pub use placement::TimeBudget;
+pub(crate) use renames::find_namesakes;
 pub(crate) use settling::Settling;
 pub(crate) use takeover::{Takeover, called_provider, settle, settle_without_provider};
 pub(crate) use validated_updates::ValidatedUpdates;
@@ -441,7 +443,12 @@ async fn record_checks(walk: &ApplyWalk, checks: &CheckResults, diagnostics: &mu
 
 /// Reports cycles between deletions and changes, which would keep the plan from being applied, and
 /// objects that change their addresses without `moved`.
-pub(crate) fn check_order(context: &EvalContext, plan: &Plan, targets: &[Target]) -> Diagnostics {
+pub(crate) fn check_order(
+    context: &EvalContext,
+    plan: &Plan,
+    targets: &[Target],
+    renames: Renames,
+) -> Diagnostics {
     let deletes = |change: &ResourceInstanceChange| {
         change.action == Action::Delete || change.action.is_replace()
     };
@@ -450,8 +457,12 @@ pub(crate) fn check_order(context: &EvalContext, plan: &Plan, targets: &[Target]
     if plan.changes.resources.iter().any(deletes) || !plan.changes.actions.all.is_empty() {
         let graph = graph::rehearse(&context.configuration, plan, targets);
         has_cycles(context, &graph);
-        context.report(renames::check(context, plan, &graph));
+        if renames == Renames::Reported {
+            context.report(renames::check(context, plan, &graph));
+        }
     }
-    context.report(renames::check_untargeted(context, plan));
+    if renames == Renames::Reported {
+        context.report(renames::check_untargeted(context, plan));
+    }
     context.take_diagnostics()
 }

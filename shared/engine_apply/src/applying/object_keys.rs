@@ -11,7 +11,6 @@ use engine_model::plan::Plan;
 use engine_model::plan::changes::ResourceInstanceChange;
 use engine_model::provider_facts::ProviderFacts;
 use engine_model::saved_plan::inputs::{ObjectKeys, key_digest};
-use language::module::Configuration;
 use providers::TypedSchema;
 use serde_json::{Value as Json, json};
 use std::collections::BTreeMap;
@@ -123,11 +122,9 @@ pub(super) fn key_with_certainty(
     Some((key, certainty))
 }
 
-/// The loose key of the object that a change creates. It needs no provider, so every graph of the
-/// plan gets the same one. `None` if the type has no key, or the service chooses it.
+/// The loose key of the object that a change creates. `None` if the service chooses the key.
 pub(super) fn loose_key(
-    configuration: &Configuration,
-    plan: &Plan,
+    context: &EvalContext,
     change: &ResourceInstanceChange,
 ) -> Option<LooseKey> {
     let ty = &change.address.resource.ty;
@@ -135,8 +132,9 @@ pub(super) fn loose_key(
     if !has_remote_effects(provider) {
         return None;
     }
-    let schema = plan.schemas.get(provider, ResourceMode::Managed, ty)?;
-    let block = configuration.resource(&change.address.config())?;
+    let schemas = context.pool.schema(provider)?;
+    let schema = schemas.resources.get(ty)?;
+    let block = context.configuration.resource(&change.address.config())?;
     let value = |path: &str| value_at(&change.after, path);
     let is_unknown = |path: &str| value(path).is_some_and(|value| !value.is_wholly_known());
     let is_generated = |path: &str| {
@@ -145,21 +143,20 @@ pub(super) fn loose_key(
     let is_set =
         |path: &str| value(path).is_some_and(|value| !value.is_null()) && !is_generated(path);
 
-    let facts = ProviderFacts::for_type(ty);
-    let paths = match lookup_paths(facts, ty, &is_set).or_else(|| object_key_paths(facts, &is_set))
-    {
+    let paths = match certain_paths(ty, schema, &is_set) {
         Some(paths) => paths,
         None => {
             let arguments = string_arguments(&schema.block);
             let paths = match NAMES.into_iter().find(|name| arguments.contains_key(name)) {
-                Some(name) => vec![name],
+                Some(name) if is_set(name) => vec![name],
+                Some(_) => return None,
+                None if issues_secret(&schema.block) => return None,
                 None => {
                     let public = arguments.iter().filter(|(_, argument)| !argument.sensitive);
                     public.map(|(name, _)| *name).filter(|name| !CONTENTS.contains(name)).collect()
                 }
             };
-            let is_chosen = |path: &&str| is_generated(path) && !PLANNED_PLACES.contains(path);
-            if paths.iter().any(is_chosen) || !paths.iter().any(|path| is_set(path)) {
+            if paths.iter().any(|path| is_generated(path) && !PLANNED_PLACES.contains(path)) {
                 return None;
             }
             paths
@@ -176,8 +173,18 @@ pub(super) fn loose_key(
     Some(key)
 }
 
-/// The digest of an object's values at these JSON pointers.
+/// Whether each create of a type returns a new secret, as that of an access key does. Objects with
+/// equal arguments are then rotated, and not renamed.
+pub(super) fn issues_secret(block: &Block) -> bool {
+    let mut attributes = block.attributes.values();
+    attributes.any(|attribute| attribute.sensitive && attribute.computed && !attribute.optional)
+}
+
+/// The digest of an object's values at these JSON pointers. `None` if there is no object.
 pub(super) fn key_at(object: &Value, pointers: &[String]) -> Option<String> {
+    if object.is_null() {
+        return None;
+    }
     let mut key = Vec::new();
     for pointer in pointers {
         if let Some(value) = value_at_pointer(object, pointer) {
@@ -201,11 +208,7 @@ fn key_paths<'a>(
     let is_set = |path: &str| {
         value_at(object, path).is_some_and(|value| value.is_wholly_known() && !value.is_null())
     };
-    let facts = ProviderFacts::for_type(ty);
-    let known = lookup_paths(facts, ty, &is_set)
-        .or_else(|| identity_paths(schema, &is_set))
-        .or_else(|| object_key_paths(facts, &is_set));
-    if let Some(paths) = known {
+    if let Some(paths) = certain_paths(ty, schema, &is_set) {
         return Some((paths, Certainty::Certain));
     }
     let mut arguments = Vec::from_iter(string_arguments(&schema.block).into_keys());
@@ -229,21 +232,26 @@ fn string_arguments(block: &Block) -> BTreeMap<&str, &Attribute> {
     arguments.map(|(name, attribute)| (&**name, attribute)).collect()
 }
 
-fn identity_paths<'a>(
+/// The attributes that the provider or its data file names as the key, if enough of them are set.
+fn certain_paths<'a>(
+    ty: &str,
     schema: &'a TypedSchema,
     is_set: &dyn Fn(&str) -> bool,
 ) -> Option<Vec<&'a str>> {
-    let attributes = &schema.identity()?.attributes;
-    let mut required =
-        attributes.iter().filter(|(_, attribute)| attribute.required_for_import).peekable();
-    let is_usable = required.peek().is_some() && required.all(|(name, _)| is_set(name));
-    is_usable.then(|| attributes.keys().map(|name| &**name).collect())
-}
-
-fn object_key_paths<'a>(
-    facts: &'a ProviderFacts,
-    is_set: &dyn Fn(&str) -> bool,
-) -> Option<Vec<&'a str>> {
+    let facts = ProviderFacts::for_type(ty);
+    if let Some(names) = lookup_paths(facts, ty, is_set) {
+        return Some(names);
+    }
+    if let Some(identity) = schema.identity() {
+        let mut required = identity
+            .attributes
+            .iter()
+            .filter(|(_, attribute)| attribute.required_for_import)
+            .peekable();
+        if required.peek().is_some() && required.all(|(name, _)| is_set(name)) {
+            return Some(identity.attributes.keys().map(|name| &**name).collect());
+        }
+    }
     is_set(facts.object_key.first()?).then(|| facts.object_key.iter().map(String::as_str).collect())
 }
 

@@ -84,12 +84,14 @@ impl Context {
             let context =
                 self.evaluation(configuration, Operation::Plan, variables, Some(now), &pool);
             let targets = options.targets.clone();
+            let renames = options.renames;
             let (mut plan, plan_diagnostics) =
                 planner::plan(context, options, previous.clone(), rehearsed, tracker).await;
             diagnostics.extend(plan_diagnostics);
             if !diagnostics.has_errors() {
                 let context = self.planned(configuration, &plan, Operation::Plan, &pool);
-                diagnostics.extend(applying::check_order(&context, &plan, &targets));
+                plan.changes.namesakes = applying::find_namesakes(&context, &plan);
+                diagnostics.extend(applying::check_order(&context, &plan, &targets, renames));
                 applying::record_object_keys(&context, &plan);
                 plan.complete &= !diagnostics.has_errors();
             }

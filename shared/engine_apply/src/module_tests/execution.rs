@@ -11,7 +11,7 @@ use engine_evaluate::inspection::{Basis, TestNames};
 use engine_evaluate::provider::doubles::Doubles;
 use engine_model::environment::stop::Stop;
 use engine_model::module_tests::{RunReport, ShownResult, SuiteFile, TestStatus, TestSuite};
-use engine_model::plan::options::PlanOptions;
+use engine_model::plan::options::{PlanOptions, Renames};
 use engine_model::plan::{Plan, PlanMode};
 use engine_model::target::Target;
 use language::diagnostics::{Diagnostic, Diagnostics, Severity};
@@ -182,6 +182,7 @@ impl Execution<'_> {
                 test_file::PlanMode::RefreshOnly => PlanMode::RefreshOnly,
             },
             refresh: run_options.refresh,
+            renames: Renames::Ignored,
             ..PlanOptions::default()
         };
         for traversal in &run_options.target {

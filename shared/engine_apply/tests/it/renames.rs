@@ -1,5 +1,5 @@
-//! Objects change their addresses without `moved`, in a cloud whose creates overwrite. An apply that
-//! succeeds must leave exactly the declared objects, and the advice of a refusal must work.
+//! Objects change their addresses without `moved`, in a cloud whose creates overwrite. An apply
+//! that succeeds must leave exactly the declared objects, and the advice of a refusal must work.
 
 use crate::harness::{Fixed, TestEstate};
 use engine_model::plan::PlanMode;
@@ -9,8 +9,10 @@ use language::diagnostics::{Diagnostic, Diagnostics};
 use proptest::prelude::*;
 use providers::builtin::BuiltinProvider;
 use providers::{
-    ApplyResourceRequest, ApplyResourceResponse, PlanResourceRequest, PlanResourceResponse,
-    ProviderSchema, ReadResourceRequest, ReadResourceResponse, Response,
+    ApplyResourceRequest, ApplyResourceResponse, IdentityAttribute, IdentitySchema,
+    ImportResourceRequest, ImportResourceResponse, ImportedResource, PlanResourceRequest,
+    PlanResourceResponse, ProviderSchema, ReadResourceRequest, ReadResourceResponse, Response,
+    TypedSchema,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -19,10 +21,44 @@ use test_kit::{Reply, TestProvider, TestProviders, responses, text};
 use values::schema::Attribute;
 use values::{Path, Type, Value};
 
-/// A resource type, and the argument that identifies its objects. Plumbline knows the first key.
+/// A resource type, and the argument that identifies its objects.
 type Kind = (&'static str, &'static str);
-const KINDS: [Kind; 3] =
-    [("aws_ecs_cluster", "name"), ("other_file", "filename"), ("other_member", "member")];
+const LISTED: Kind = ("aws_ecs_cluster", "name");
+const NAMED: Kind = ("other_file", "filename");
+const NAMED_V2: Kind = ("other_file_v2", "filename");
+const NAMELESS: Kind = ("other_member", "member");
+/// It has a resource identity, and an argument that the service chooses.
+const IDENTIFIED: Kind = ("other_route", "destination");
+/// Its create returns a secret.
+const CREDENTIAL: Kind = ("other_key", "user");
+const KINDS: [Kind; 6] = [LISTED, NAMED, NAMED_V2, NAMELESS, IDENTIFIED, CREDENTIAL];
+
+fn schema(kind: Kind) -> TypedSchema {
+    let string = Attribute::plain(Type::String);
+    let chosen = match kind {
+        IDENTIFIED => string.clone().optional().computed(),
+        CREDENTIAL => Attribute { sensitive: true, ..string.clone().computed() },
+        _ => string.clone().computed(),
+    };
+    let argument = string.optional();
+    let schema = flat([(kind.1, argument.clone()), ("owner", argument), ("chosen", chosen)]);
+    if kind != IDENTIFIED {
+        return schema;
+    }
+    let key = IdentityAttribute {
+        ty: Type::String,
+        required_for_import: true,
+        optional_for_import: false,
+        description: None,
+    };
+    schema.with_identity(IdentitySchema::new(0, [(kind.1.into(), key)].into()))
+}
+
+fn with_chosen(object: &Value, chosen: Value) -> Value {
+    let mut attributes = object.as_map().unwrap().clone();
+    attributes.insert("chosen".into(), chosen);
+    Value::object(attributes)
+}
 
 #[derive(Default)]
 struct Objects {
@@ -41,12 +77,11 @@ impl Cloud {
     fn estate(&self) -> TestEstate {
         let cloud = self.clone();
         let providers = TestProviders::new(move |address| {
-            let string = Attribute::plain(Type::String).optional();
-            let object = |argument| flat([(argument, string.clone()), ("owner", string.clone())]);
-            let resources = KINDS.map(|(ty, argument)| (Arc::from(ty), object(argument))).into();
+            let resources = KINDS.map(|kind| (Arc::from(kind.0), schema(kind))).into();
             TestProvider::new(address, cloud.clone())
                 .with_schema(ProviderSchema { resources, ..ProviderSchema::default() })
                 .on_read(Cloud::read)
+                .on_import(Cloud::import)
                 .on_plan(Cloud::plan)
                 .on_apply(Cloud::apply)
         });
@@ -66,16 +101,30 @@ impl Cloud {
         Ok(Response::ok(responses::read(state, request.private)))
     }
 
+    async fn import(self, request: ImportResourceRequest) -> Reply<ImportResourceResponse> {
+        let null = || Value::null(Type::String);
+        let name = (identifying(&request.ty), Value::string(&request.id));
+        let state = Value::object([name, ("owner", null()), ("chosen", null())]);
+        let found =
+            ImportedResource { ty: request.ty, state, private: Arc::from([]), identity: None };
+        Ok(Response::ok(ImportResourceResponse { imported: vec![found], deferred: None }))
+    }
+
     async fn plan(self, request: PlanResourceRequest) -> Reply<PlanResourceResponse> {
+        let mut planned = request.proposed_new_state;
+        if request.prior_state.is_null() {
+            planned = with_chosen(&planned, Value::unknown(Type::String));
+        }
         Ok(Response::ok(PlanResourceResponse {
             requires_replace: vec![Path::attribute(identifying(&request.ty))],
-            ..responses::planned(request.proposed_new_state, request.prior_private)
+            ..responses::planned(planned, request.prior_private)
         }))
     }
 
     async fn apply(self, request: ApplyResourceRequest) -> Reply<ApplyResourceResponse> {
         let argument = identifying(&request.ty);
-        if request.planned_state.is_null() {
+        let mut state = request.planned_state;
+        if state.is_null() {
             // Deletes take different times, and all take longer than a create.
             let name = text(&request.prior_state, argument).unwrap();
             for _ in 0..300 * (name.as_bytes()[0] - b'a' + 1) as usize {
@@ -85,9 +134,10 @@ impl Cloud {
             objects.names.remove(&name);
             objects.deletions += 1;
         } else if request.prior_state.is_null() {
-            self.0.lock().unwrap().names.insert(text(&request.planned_state, argument).unwrap());
+            self.0.lock().unwrap().names.insert(text(&state, argument).unwrap());
+            state = with_chosen(&state, Value::string("chosen"));
         }
-        Ok(Response::ok(responses::applied(request.planned_state, request.planned_private)))
+        Ok(Response::ok(responses::applied(state, request.planned_private)))
     }
 }
 
@@ -101,10 +151,10 @@ enum Repetition {
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Variation {
     Plain,
-    CreatesFirst,
     UnknownNames,
     OtherProviderBlock,
     OtherArgument,
+    NewerType,
 }
 
 #[derive(Clone, Debug)]
@@ -114,6 +164,7 @@ struct Commit {
     repetition: Repetition,
     names: Vec<&'static str>,
     variation: Variation,
+    creates_first: bool,
     /// Whether another resource refers to all the objects.
     has_user: bool,
 }
@@ -126,7 +177,15 @@ impl Commit {
         names: &[&'static str],
     ) -> Self {
         let names = names.to_vec();
-        Commit { kind, label, repetition, names, variation: Variation::Plain, has_user: false }
+        Commit {
+            kind,
+            label,
+            repetition,
+            names,
+            variation: Variation::Plain,
+            creates_first: false,
+            has_user: false,
+        }
     }
 
     fn addresses(&self) -> BTreeMap<&'static str, String> {
@@ -146,14 +205,16 @@ impl Commit {
         let mut suffix = "";
         let mut arguments = String::new();
         match self.variation {
-            Variation::Plain => {}
-            Variation::CreatesFirst => arguments += "lifecycle { create_before_destroy = true }",
+            Variation::Plain | Variation::NewerType => {}
             Variation::UnknownNames => {
                 text += "resource \"terraform_data\" \"empty\" { input = \"\" }\n";
                 suffix = "${terraform_data.empty.output}";
             }
             Variation::OtherProviderBlock => arguments = format!("provider = {provider}.second"),
             Variation::OtherArgument => arguments += "owner = \"team\"",
+        }
+        if self.creates_first {
+            arguments += "\nlifecycle { create_before_destroy = true }";
         }
         let mut block = |label: &str, repetition: &str, name: &str| {
             text += &format!("resource {ty:?} {label:?} {{\n{repetition}\n");
@@ -189,26 +250,27 @@ fn commits() -> impl Strategy<Value = (Commit, Commit)> {
             names,
         )
     };
-    let variations = proptest::sample::select(vec![
-        Variation::Plain,
-        Variation::CreatesFirst,
-        Variation::UnknownNames,
-        Variation::OtherProviderBlock,
-        Variation::OtherArgument,
-    ]);
-    (proptest::sample::select(KINDS.to_vec()), layout(), layout(), variations, any::<bool>())
-        .prop_map(|(kind, first, second, variation, has_user)| {
-            let mut before = Commit { has_user, ..Commit::new(kind, first.0, first.1, &first.2) };
-            let after =
-                Commit { variation, has_user, ..Commit::new(kind, second.0, second.1, &second.2) };
-            // Without a name, nothing shows that objects with other arguments are the same.
-            if variation == Variation::CreatesFirst
-                || (variation, kind) == (Variation::OtherArgument, KINDS[2])
-            {
-                before.variation = variation;
-            }
-            (before, after)
-        })
+    let mut stories = Vec::new();
+    for kind in [LISTED, NAMED, NAMELESS, IDENTIFIED] {
+        stories.extend([(kind, Variation::Plain, false), (kind, Variation::Plain, true)]);
+        stories.push((kind, Variation::UnknownNames, false));
+        stories.push((kind, Variation::OtherProviderBlock, false));
+        // Without a name, nothing shows that objects with other arguments are the same.
+        if kind != NAMELESS {
+            stories.push((kind, Variation::UnknownNames, true));
+            stories.push((kind, Variation::OtherArgument, false));
+        }
+    }
+    stories.push((NAMED, Variation::NewerType, false));
+    (proptest::sample::select(stories), layout(), layout(), any::<bool>()).prop_map(
+        |((kind, variation, creates_first), first, second, has_user)| {
+            let before =
+                Commit { creates_first, has_user, ..Commit::new(kind, first.0, first.1, &first.2) };
+            let kind = if variation == Variation::NewerType { NAMED_V2 } else { kind };
+            let after = Commit::new(kind, second.0, second.1, &second.2);
+            (before, Commit { variation, creates_first, has_user, ..after })
+        },
+    )
 }
 
 async fn diagnostics_of_plan(estate: &TestEstate, text: &str) -> Diagnostics {
@@ -236,19 +298,25 @@ async fn check(before: &Commit, after: &Commit) {
 
     let mut text = after.text();
     for round in 0.. {
-        let diagnostics = diagnostics_of_plan(&estate, &text).await;
+        let files = [("main.tf", text.as_str())];
+        let (configuration, plan, mut diagnostics) =
+            estate.plan_in(&files, &[], PlanMode::Normal).await;
+        if !diagnostics.has_errors() {
+            diagnostics = estate.apply_plan(&files, &configuration, plan).await.1;
+        }
         let Some(refusal) = refusal(&diagnostics) else { break };
         assert!(staying.len() < after.names.len(), "no object changes its address: {refusal:?}");
-        assert!(round < 2, "the advice did not help: {refusal:?}");
+        assert!(round < 3, "the advice did not help: {refusal:?}");
         if refusal.detail.contains("moved {") {
             text += &printed_blocks(refusal);
-        } else {
-            assert!(refusal.detail.contains("two applies"), "{refusal:?}");
+        } else if refusal.detail.contains("two applies") {
+            assert!(after.creates_first, "{refusal:?}");
             estate.apply(&Commit { names: vec!["e"], ..after.clone() }.text()).await;
             text = after.text();
+        } else {
+            assert!(refusal.detail.ends_with("Plan again."), "{refusal:?}");
         }
     }
-    estate.apply(&text).await;
     assert_eq!(cloud.names(), after.names.iter().map(ToString::to_string).collect(), "{text}");
 }
 
@@ -257,6 +325,10 @@ proptest! {
 
     #[test]
     fn no_declared_object_is_lost((before, after) in commits()) {
+        // A create-first replacement that keeps its key is no rename, and as unsafe in Terraform.
+        let old = before.addresses();
+        let keeps_one = after.addresses().iter().any(|(name, new)| old.get(name) == Some(new));
+        prop_assume!(!(keeps_one && after.creates_first && after.variation == Variation::UnknownNames));
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(Box::pin(check(&before, &after)));
     }
@@ -266,8 +338,8 @@ proptest! {
 async fn a_certain_rename_is_refused_and_its_blocks_keep_the_objects() {
     let cloud = Cloud::default();
     let estate = cloud.estate();
-    estate.apply(&Commit::new(KINDS[0], "x", Repetition::Count, &["a", "b"]).text()).await;
-    let renamed = Commit::new(KINDS[0], "x", Repetition::ForEach, &["a", "b"]).text();
+    estate.apply(&Commit::new(LISTED, "x", Repetition::Count, &["a", "b"]).text()).await;
+    let renamed = Commit::new(LISTED, "x", Repetition::ForEach, &["a", "b"]).text();
     let diagnostics = diagnostics_of_plan(&estate, &renamed).await;
     let moved = renamed + &printed_blocks(refusal(&diagnostics).unwrap());
     assert!(diagnostics_of_plan(&estate, &moved).await.is_empty());
@@ -275,7 +347,7 @@ async fn a_certain_rename_is_refused_and_its_blocks_keep_the_objects() {
     assert_eq!(cloud.0.lock().unwrap().deletions, 0);
 
     let replace = vec!["aws_ecs_cluster.y[\"a\"]".parse().unwrap()];
-    let renamed = Commit::new(KINDS[0], "y", Repetition::ForEach, &["a", "b"]).text();
+    let renamed = Commit::new(LISTED, "y", Repetition::ForEach, &["a", "b"]).text();
     let diagnostics = diagnostics_of_plan(&estate, &renamed).await;
     let moved = renamed + &printed_blocks(refusal(&diagnostics).unwrap());
     let options = PlanOptions { replace, ..PlanOptions::default() };
@@ -286,14 +358,42 @@ async fn a_certain_rename_is_refused_and_its_blocks_keep_the_objects() {
 
 #[tokio::test]
 async fn a_target_does_not_give_a_renamed_object_two_records() {
-    let estate = Cloud::default().estate();
-    estate.apply(&Commit::new(KINDS[0], "x", Repetition::Blocks, &["a"]).text()).await;
-    let renamed = Commit::new(KINDS[0], "y", Repetition::Blocks, &["a", "b"]).text();
-    for (target, is_refused) in [("aws_ecs_cluster.y_a", true), ("aws_ecs_cluster.y_b", false)] {
+    for (kind, label, target, is_refused) in [
+        (LISTED, "y", r#"aws_ecs_cluster.y["a"]"#, true),
+        (LISTED, "y", r#"aws_ecs_cluster.y["b"]"#, false),
+        (LISTED, "x", r#"aws_ecs_cluster.x["a"]"#, true),
+        (NAMED, "y", r#"other_file.y["a"]"#, true),
+    ] {
+        let estate = Cloud::default().estate();
+        estate.apply(&Commit::new(kind, "x", Repetition::Count, &["a"]).text()).await;
+        let renamed = Commit::new(kind, label, Repetition::ForEach, &["a", "b"]).text();
         let targets = vec![Target::Instance(target.parse().unwrap())];
         let options = PlanOptions { targets, ..PlanOptions::default() };
         let (_, _, diagnostics) = estate.plan_with(&[("main.tf", &renamed)], &[], options).await;
-        assert_eq!(diagnostics.has_errors(), is_refused, "{diagnostics:?}");
+        assert_eq!(diagnostics.has_errors(), is_refused, "{target}: {diagnostics:?}");
+    }
+}
+
+#[tokio::test]
+async fn an_object_that_the_plan_imports_is_not_deleted() {
+    for kind in [LISTED, NAMED] {
+        let cloud = Cloud::default();
+        let estate = cloud.estate();
+        estate.apply(&Commit::new(kind, "x", Repetition::Blocks, &["a"]).text()).await;
+        let mut text = Commit::new(kind, "y", Repetition::Blocks, &["a"]).text();
+        text += &format!("import {{\nto = {}.y_a\nid = \"a\"\n}}\n", kind.0);
+        text += &printed_blocks(refusal(&diagnostics_of_plan(&estate, &text).await).unwrap());
+        estate.apply(&text).await;
+        assert_eq!(cloud.names().len(), 1);
+    }
+}
+
+#[tokio::test]
+async fn a_credential_is_rotated_by_a_new_address() {
+    let estate = Cloud::default().estate();
+    for label in ["last_year", "this_year"] {
+        let commit = Commit::new(CREDENTIAL, label, Repetition::Blocks, &["a"]);
+        estate.apply(&Commit { creates_first: true, has_user: true, ..commit }.text()).await;
     }
 }
 
@@ -302,12 +402,8 @@ async fn other_renames_are_planned_with_a_warning() {
     let count = |kind, names| Commit::new(kind, "x", Repetition::Count, names).text();
     let blocks = |kind, label| Commit::new(kind, label, Repetition::Blocks, &["a"]).text();
     for (before, after, advice) in [
-        (
-            count(KINDS[0], &["a", "b"]),
-            count(KINDS[0], &["b"]),
-            "x[1] becomes aws_ecs_cluster.x[0]",
-        ),
-        (blocks(KINDS[1], "x"), blocks(KINDS[1], "y"), "from = other_file.x_a"),
+        (count(LISTED, &["a", "b"]), count(LISTED, &["b"]), "x[1] becomes aws_ecs_cluster.x[0]"),
+        (blocks(NAMED, "x"), blocks(NAMED, "y"), "from = other_file.x_a"),
     ] {
         let estate = Cloud::default().estate();
         estate.apply(&before).await;

@@ -176,6 +176,14 @@ pub struct Changes {
     pub actions: ActionInvocations,
     /// The changes that are deferred to a later plan.
     pub deferred: DeferredChanges,
+    pub namesakes: Vec<Namesakes>,
+}
+
+/// Instances whose new objects may have the keys of others' old ones, which are deleted first.
+#[derive(Clone, Debug, Default)]
+pub struct Namesakes {
+    pub deleted: Vec<ResourceInstance>,
+    pub created: Vec<ResourceInstance>,
 }
 
 /// How many objects are added, changed and destroyed: Terraform's summary line.

@@ -43,6 +43,7 @@ pub struct PlanOptions {
     pub absent: AbsentInstances,
     /// Whether changes that cannot be planned yet are deferred to a later plan.
     pub deferral: Deferral,
+    pub renames: Renames,
 }
 
 /// An estate's owed actions, by the instance whose change they follow.
@@ -69,6 +70,15 @@ pub enum UnmetConditions {
     WarnWhereNothingChanges,
     /// Errors in every plan.
     Fail,
+}
+
+/// Whether objects that change their addresses without `moved` cause errors and warnings.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Renames {
+    #[default]
+    Reported,
+    /// The objects are disposable, as in a test. Their deletes still go first.
+    Ignored,
 }
 
 /// How expressions see an instance that `count` or `for_each` declares but that has no object.
@@ -152,6 +162,7 @@ impl Default for PlanOptions {
             conditions: UnmetConditions::default(),
             absent: AbsentInstances::default(),
             deferral: Deferral::Refused,
+            renames: Renames::default(),
         }
     }
 }

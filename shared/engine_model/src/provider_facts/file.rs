@@ -52,6 +52,8 @@ pub struct ProviderFacts {
     pub empty_at_first: BTreeMap<String, Vec<String>>,
     /// The arguments that identify an object without a lookup rule, if the first of them is set.
     pub object_key: Vec<String>,
+    /// For an older name of a type, the current one.
+    renamed_types: BTreeMap<String, String>,
     /// By type, the paths that hold the IDs of objects which its create makes as a side effect.
     pub side_effects: BTreeMap<String, Vec<String>>,
     /// The types whose create only adds the latest revision of something, so that a spare one is
@@ -177,4 +179,16 @@ pub fn computed_fields(ty: &str) -> Option<&'static ComputedFields> {
 /// All parts in the file of a type's provider.
 pub fn parts(ty: &str) -> &'static [Part] {
     &ProviderFacts::for_type(ty).parts
+}
+
+/// One name for all types that manage the same objects, such as `kubernetes_secret` and
+/// `kubernetes_secret_v1`.
+pub fn current_type(ty: &str) -> &str {
+    if let Some(current) = ProviderFacts::for_type(ty).renamed_types.get(ty) {
+        return current;
+    }
+    match ty.rsplit_once("_v") {
+        Some((name, version)) if version.starts_with(|first: char| first.is_ascii_digit()) => name,
+        _ => ty,
+    }
 }

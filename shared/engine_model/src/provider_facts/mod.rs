@@ -12,7 +12,7 @@ mod patterns;
 mod service_values;
 
 pub(crate) use file::Effect;
-pub use file::{ComputedFields, ProviderFacts, computed_fields, parts};
+pub use file::{ComputedFields, ProviderFacts, computed_fields, current_type, parts};
 pub use lookups::{
     DataSourceLookup, ListedBy, LookupMethod, LookupRule, ParentLookup, Placeholder,
 };

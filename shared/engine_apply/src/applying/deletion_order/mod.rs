@@ -13,7 +13,6 @@
 mod chains;
 mod dependencies;
 mod joins;
-mod namesakes;
 mod parts;
 
 use chains::{Chains, Edges};
@@ -24,7 +23,6 @@ use engine_model::hashing::{HashMap, HashSet};
 use engine_model::plan::{Plan, PlanMode};
 use joins::Joins;
 use language::module::Configuration;
-pub(super) use namesakes::delete_namesakes_first;
 pub(super) use parts::{Part, Work};
 use std::collections::BTreeMap;
 use values::address::ConfigResource;
@@ -74,6 +72,7 @@ pub(super) fn order(graph: &mut Graph<Vertex>, plan: &Plan, parts: &[Part<'_>]) 
     optional_waits.extend(chains.after_dependents(joins, PROTECTING));
     optional_waits.extend(chains.after_dependencies(joins, FOLLOWING));
     optional_waits.extend(chains.after_dependencies(joins, PREFERRED));
+    optional_waits.extend(after_namesakes(joins, plan, parts));
 
     for (from, on) in required {
         graph.connect(from, on);
@@ -94,6 +93,25 @@ fn protect_within_providers(
     }
     let chains = by_provider.values().map(|parts| Chains::new(parts, dependencies));
     chains.flat_map(|chains| chains.after_dependents(joins, PROTECTING)).collect()
+}
+
+/// A create waits for the deletion of the objects that it may overwrite. In the other order, the
+/// delete would remove the new object.
+fn after_namesakes(joins: &mut Joins<'_>, plan: &Plan, parts: &[Part<'_>]) -> Edges {
+    let mut creates = HashMap::default();
+    let mut deletions = HashMap::default();
+    for part in parts.iter().filter(|part| part.change.deposed.is_none()) {
+        let vertices = if part.work == Work::Change { &mut creates } else { &mut deletions };
+        vertices.insert(&part.change.address, part.id);
+    }
+    let mut waits = Edges::new();
+    for group in &plan.changes.namesakes {
+        let deleted = group.deleted.iter().filter_map(|address| deletions.get(address).copied());
+        let Some(done) = joins.after(deleted.collect()) else { continue };
+        let created = group.created.iter().filter_map(|address| creates.get(address));
+        waits.extend(created.map(|create| (*create, done)));
+    }
+    waits
 }
 
 /// An object that an earlier apply deposed may be the only one that works, so it is kept until its

@@ -2,6 +2,7 @@
 
 mod action;
 mod change;
+mod namesakes;
 mod schema;
 mod set;
 mod state;
@@ -135,7 +136,10 @@ impl PlanForm {
         let imports = plan.imports.iter().map(|(address, key)| {
             Ok::<_, SavedPlanError>((address.to_string(), ImportForm::from_key(address, key)?))
         });
-        let files = &saved.bundle.files;
+        let files = saved.bundle.files.iter();
+        let mut files =
+            files.map(|(path, content)| (path.clone(), ByteBuf::from(content.to_vec()))).collect();
+        namesakes::store(&plan.changes.namesakes, &mut files)?;
         Ok(PlanForm {
             id: saved.id.clone(),
             created: saved.created,
@@ -144,10 +148,7 @@ impl PlanForm {
             estate: saved.estate.to_string(),
             lineage: saved.lineage.as_ref().map(|lineage| lineage.0.clone()),
             serial: saved.serial,
-            files: files
-                .iter()
-                .map(|(path, content)| (path.clone(), ByteBuf::from(content.to_vec())))
-                .collect(),
+            files,
             providers: providers.collect(),
             write_set: from_set(&saved.write_set)?,
             read_set: from_set(&saved.read_set)?,
@@ -192,7 +193,7 @@ impl PlanForm {
         })
     }
 
-    pub(super) fn into_plan(self) -> Result<SavedPlan, SavedPlanError> {
+    pub(super) fn into_plan(mut self) -> Result<SavedPlan, SavedPlanError> {
         let mut shared = SharedAddresses::default();
         let key_sets = self
             .key_sets
@@ -267,6 +268,7 @@ impl PlanForm {
                     None => Default::default(),
                 },
                 deferred: deferred.collect::<Result<_, _>>()?,
+                namesakes: namesakes::take(&mut self.files)?,
             },
             drift,
             prior: moved_state(&previous, &moves),

@@ -47,6 +47,7 @@ mod refresh_changed;
 mod regressions;
 mod released;
 mod released_plans;
+mod renames;
 mod replacement;
 mod replanning;
 mod resumed;

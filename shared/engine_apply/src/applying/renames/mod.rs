@@ -1,8 +1,13 @@
 //! Reports the objects that a plan deletes under one address and creates under another. The plan is
 //! refused if a `moved` block would certainly keep the object, or if its delete cannot go first.
 
+mod namesakes;
+
+pub(crate) use namesakes::find_namesakes;
+pub(super) use namesakes::is_deleted_last;
+
 use super::graph::placeholder_key;
-use super::object_keys::{Certainty, key_at, key_with_certainty, loose_key};
+use super::object_keys::{Certainty, issues_secret, key_at, key_with_certainty, loose_key};
 use engine_evaluate::evaluation::EvalContext;
 use engine_evaluate::graph::Graph;
 use engine_evaluate::graph::vertex::Vertex;
@@ -14,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use values::address::{ProviderConfigAddress, ResourceInstance, ResourceMode};
 use values::remedy::PLUMB;
 
-const SUMMARY: &str = "An object is deleted and created under another address";
+pub(super) const SUMMARY: &str = "An object is deleted and created under another address";
 
 /// How many pairs of addresses a warning lists. An error lists all, so that one edit ends it.
 const MAX_LISTED: usize = 20;
@@ -36,11 +41,22 @@ pub(super) fn check(context: &EvalContext, plan: &Plan, graph: &Graph<Vertex>) -
     for from in plan.effective_changes().filter(|change| change.deposed.is_none()) {
         let Some((to, certainty)) = take_successor(&mut creates, from) else { continue };
         let can_move = from.action == Action::Delete && has_no_record(plan, to);
-        let list = match (can_move, is_deleted_first(graph, from, to)) {
-            (true, true) if certainty == Certainty::Likely => &mut moves,
-            (true, _) => &mut refused_moves,
-            (false, true) => &mut shifts,
-            (false, false) => &mut refused_shifts,
+        let list = if !to.action.creates() {
+            // An import keeps its object, so no order of calls helps.
+            let is_same = certainty == Certainty::Certain || has_same_id(from, to);
+            if !(is_same && can_move) {
+                continue;
+            }
+            &mut refused_moves
+        } else {
+            match (is_deleted_first(graph, from, to), certainty) {
+                (true, Certainty::Certain) if can_move => &mut refused_moves,
+                (true, _) if can_move => &mut moves,
+                (true, _) => &mut shifts,
+                (false, Certainty::Likely) if is_rotation(plan, to) => continue,
+                (false, _) if can_move => &mut refused_moves,
+                (false, _) => &mut refused_shifts,
+            }
         };
         list.push((&from.address, &to.address));
     }
@@ -76,8 +92,8 @@ pub(super) fn check(context: &EvalContext, plan: &Plan, graph: &Graph<Vertex>) -
     diagnostics
 }
 
-/// Refuses a targeted plan that creates the object of a removed block. Both instances would have
-/// it, and the next whole plan would delete it.
+/// Refuses a targeted plan that creates the object of an instance which it leaves out, and which is
+/// no longer declared. Both would have the object, and the next whole plan would delete it.
 pub(super) fn check_untargeted(context: &EvalContext, plan: &Plan) -> Option<Diagnostic> {
     if !plan.targeted {
         return None;
@@ -86,10 +102,7 @@ pub(super) fn check_untargeted(context: &EvalContext, plan: &Plan) -> Option<Dia
     let planned = BTreeSet::from_iter(plan.changes.resources.iter().map(|change| &change.address));
     let mut pairs = Vec::new();
     for (address, instance) in &plan.prior.instances {
-        let is_left_out = address.resource.mode == ResourceMode::Managed
-            && !planned.contains(address)
-            && context.configuration.resource(&address.config()).is_none();
-        if !is_left_out {
+        if address.resource.mode != ResourceMode::Managed || planned.contains(address) {
             continue;
         }
         let Some(object) = &instance.current else { continue };
@@ -100,10 +113,14 @@ pub(super) fn check_untargeted(context: &EvalContext, plan: &Plan) -> Option<Dia
                 attributes: attributes.clone(),
                 instances: BTreeMap::new(),
             };
-            if let Some(digest) = keys.digest(object)
-                && let Some((to, Certainty::Certain)) = by_key.get(&digest)
-                && has_no_record(plan, to)
-            {
+            let Some((to, certainty)) = keys.digest(object).and_then(|key| by_key.get(&key)) else {
+                continue;
+            };
+            // No block gives two of its instances the same certain key.
+            let block = address.config();
+            let is_undeclared = context.configuration.resource(&block).is_none()
+                || *certainty == Certainty::Certain && block == to.address.config();
+            if is_undeclared && to.action.creates() && has_no_record(plan, to) {
                 pairs.push((address, &to.address));
             }
         }
@@ -111,21 +128,23 @@ pub(super) fn check_untargeted(context: &EvalContext, plan: &Plan) -> Option<Dia
     (!pairs.is_empty()).then(|| refuse_moves(&pairs))
 }
 
-/// The creates that give an instance another key than it had, by type and provider.
+/// The imports, and the creates that give an instance another key, by type and provider.
 fn creates_by_key<'a>(
     context: &EvalContext,
     plan: &'a Plan,
 ) -> BTreeMap<(&'a str, &'a ProviderConfigAddress), Creates<'a>> {
     let mut creates = BTreeMap::<_, Creates<'a>>::new();
-    for change in plan.effective_changes().filter(|change| change.action.creates()) {
-        let key = key_with_certainty(context, change, &change.after).or_else(|| {
-            let key = loose_key(&context.configuration, plan, change)?.into_whole()?;
-            Some((key, Certainty::Likely))
-        });
+    for change in plan.effective_changes() {
+        let is_import = plan.imports.contains_key(&change.address);
+        if !is_import && !change.action.creates() {
+            continue;
+        }
+        let key = key_with_certainty(context, change, &change.after)
+            .or_else(|| Some((loose_key(context, change)?.into_whole()?, Certainty::Likely)));
         let Some((key, certainty)) = key else { continue };
         let attributes = Vec::from_iter(key.into_keys());
         if let Some(digest) = key_at(&change.after, &attributes)
-            && key_at(&change.before, &attributes).as_ref() != Some(&digest)
+            && (is_import || key_at(&change.before, &attributes).as_ref() != Some(&digest))
         {
             let of_type = creates.entry((&*change.address.resource.ty, &change.provider));
             of_type.or_default().entry(attributes).or_default().insert(digest, (change, certainty));
@@ -159,6 +178,17 @@ fn has_no_record(plan: &Plan, to: &ResourceInstanceChange) -> bool {
     !plan.prior.instances.contains_key(&to.address)
 }
 
+fn has_same_id(from: &ResourceInstanceChange, import: &ResourceInstanceChange) -> bool {
+    let id = ["/id".to_owned()];
+    key_at(&from.before, &id) == key_at(&import.before, &id)
+}
+
+pub(super) fn is_rotation(plan: &Plan, to: &ResourceInstanceChange) -> bool {
+    let resource = &to.address.resource;
+    let schema = plan.schemas.get(&to.provider.provider, resource.mode, &resource.ty);
+    schema.is_some_and(|schema| issues_secret(&schema.block))
+}
+
 fn is_deleted_first(
     graph: &Graph<Vertex>,
     from: &ResourceInstanceChange,
@@ -177,16 +207,25 @@ fn is_deleted_first(
 }
 
 fn refuse_moves(pairs: &[Pair<'_>]) -> Diagnostic {
-    Diagnostic::error(
-        SUMMARY,
-        format!(
-            "The new object has the same name or key as a recorded one that is no longer declared. \
-             To keep the object, add to the root module:{}\n\nIf you cannot edit this commit, as in \
-             a rollback, run `{PLUMB} state mv FROM TO` instead. To replace the object on purpose, \
-             move it, and plan with -replace=TO.",
-            listed(pairs, usize::MAX, moved_block)
-        ),
-    )
+    let mut detail = format!(
+        "The new object has the same name or key as a recorded one that is no longer declared. To \
+         keep the object, add to the root module:{}\n\n",
+        listed(pairs, usize::MAX, moved_block)
+    );
+    let mut modules = pairs.iter().map(|(from, to)| (&from.module, &to.module));
+    if let Some((from, to)) =
+        modules.find(|(from, to)| from != to && !from.is_root() && !to.is_root())
+    {
+        detail += &format!(
+            "If the whole module has a new address, write one block from {from} to {to} instead, \
+             which also keeps its other objects. "
+        );
+    }
+    detail += &format!(
+        "If you cannot edit this commit, as in a rollback, run \"{PLUMB} state mv FROM TO\". To \
+         replace the object on purpose, move it, and plan with -replace=TO."
+    );
+    Diagnostic::error(SUMMARY, detail)
 }
 
 fn warning(advice: &str) -> Diagnostic {
