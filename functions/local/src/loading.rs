@@ -4,7 +4,7 @@
 use crate::failure::Failure;
 use crate::project;
 use crate::session::Session;
-use engine_model::source::{self, Modules, Source};
+use engine_model::source::{self, DialectChoice, Modules, Source};
 use language::Dialect;
 use language::diagnostics::Diagnostics;
 use language::module::{LoadInputs, Module, Queries, read_module};
@@ -31,6 +31,7 @@ impl Session {
             self.directory.process.as_ref().map(|process| process.starting.clone());
         inputs.home_directory = self.directory.home();
         inputs.workspace = self.workspace.as_str().into();
+        inputs.estate_dialect = self.directory.estate_dialect();
         if let Ok((_, project)) = project::locate(&self.directory.path, &self.environment) {
             inputs.ignore_required_version = project.language.ignore_required_version;
             inputs.dialect = project.language.dialect;
@@ -41,6 +42,12 @@ impl Session {
     /// Whether the configuration follows Terraform or OpenTofu.
     pub(crate) fn dialect(&self) -> Dialect {
         self.load_inputs().dialect()
+    }
+
+    /// The dialect, and whether a setting chooses it.
+    pub(crate) fn dialect_choice(&self) -> DialectChoice {
+        let inputs = self.load_inputs();
+        inputs.dialect.map_or_else(|| DialectChoice::Assumed(inputs.dialect()), DialectChoice::Set)
     }
 
     /// Reads the root module without the modules that it calls.

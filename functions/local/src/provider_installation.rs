@@ -6,7 +6,8 @@ use crate::reporter::OutputFormat;
 use crate::session::Session;
 use backends::RunError;
 use engine_model::provider_requirements::version_constraints;
-use engine_transaction::estate::Estate;
+use engine_transaction::estate::{Estate, EstateReading};
+use language::Dialect;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
 use providers::install::{
@@ -28,12 +29,27 @@ pub(crate) type Requirements = BTreeMap<ProviderAddress, VersionConstraints>;
 pub(crate) enum ExistingObjects {
     /// Existing objects are not considered.
     Ignored,
-    /// In the estate's records.
-    Recorded,
     /// In a state that has not been migrated or read, so every locked provider may be needed.
     Elsewhere,
-    /// In a Terraform state that was read. Holds its providers.
-    Read(BTreeSet<ProviderAddress>),
+    /// In the estate's records, or in a Terraform state that was read.
+    Read { providers: BTreeSet<ProviderAddress>, dialect: Option<Dialect> },
+}
+
+impl ExistingObjects {
+    /// # Errors
+    /// If the records cannot be read.
+    pub(crate) async fn read(estate: &Estate) -> Result<ExistingObjects, Failure> {
+        let reading = estate.read().await.map_err(RunError::from)?;
+        Ok(ExistingObjects::Read { providers: providers_of(&reading), dialect: reading.dialect() })
+    }
+
+    /// The dialect of their estate, if it has one.
+    pub(crate) fn dialect(&self) -> Option<Dialect> {
+        match self {
+            ExistingObjects::Read { dialect, .. } => *dialect,
+            ExistingObjects::Ignored | ExistingObjects::Elsewhere => None,
+        }
+    }
 }
 
 /// How `init` installs providers.
@@ -61,23 +77,18 @@ pub(crate) fn requirements(configuration: &Configuration) -> Result<Requirements
 /// If the records cannot be read.
 pub(crate) async fn recorded(session: &Session) -> Result<BTreeSet<ProviderAddress>, Failure> {
     match session.estate(Opening::Existing).await? {
-        Some((estate, _)) => providers_of(&estate).await,
+        Some((estate, _)) => Ok(providers_of(&estate.read().await.map_err(RunError::from)?)),
         None => Ok(BTreeSet::new()),
     }
 }
 
-/// The providers of an estate's instances.
-///
-/// # Errors
-/// If the records cannot be read.
-pub(crate) async fn providers_of(estate: &Estate) -> Result<BTreeSet<ProviderAddress>, Failure> {
-    let reading = estate.read().await.map_err(RunError::from)?;
+fn providers_of(reading: &EstateReading) -> BTreeSet<ProviderAddress> {
     let objects = reading
         .state
         .instances
         .values()
         .flat_map(|instance| instance.current.iter().chain(instance.deposed.values()));
-    Ok(objects.map(|object| object.provider.provider.clone()).collect())
+    objects.map(|object| object.provider.provider.clone()).collect()
 }
 
 /// Installs the providers that the configuration, its tests' modules and existing objects require,
@@ -99,13 +110,10 @@ pub(crate) async fn install(
         }
     }
     // An object that the configuration no longer has still needs its provider to be destroyed.
-    let object_providers = match &options.existing {
-        ExistingObjects::Recorded => recorded(session).await?,
-        ExistingObjects::Read(providers) => providers.clone(),
-        ExistingObjects::Ignored | ExistingObjects::Elsewhere => BTreeSet::new(),
-    };
-    for provider in object_providers {
-        requirements.entry(configuration.current_provider(&provider)).or_default();
+    if let ExistingObjects::Read { providers, .. } = &options.existing {
+        for provider in providers {
+            requirements.entry(configuration.current_provider(provider)).or_default();
+        }
     }
     let locks = session.directory.locks()?;
     let mut config = session.cli_config()?;

@@ -6,7 +6,8 @@ use crate::terragrunt::WorkingCopy;
 use crate::whole_file::{self, Readers};
 use engine_model::environment::ProcessDirectories;
 use engine_model::record_format::key::EstateName;
-use language::files::own::{BACKEND_NOTES, STORE_NOTE};
+use language::Dialect;
+use language::files::own::{BACKEND_NOTES, DIALECT_NOTE, STORE_NOTE};
 use language::files::{Disk, FileSystem};
 use language::module::{ModuleManifest, is_query_file};
 use providers::install::{
@@ -218,6 +219,24 @@ impl WorkingDirectory {
         self.data.join(STORE_NOTE)
     }
 
+    /// The dialect that the estate had at the last `init`. A file that cannot be read counts as
+    /// absent, because every plan compares its dialect with the estate's.
+    pub(crate) fn estate_dialect(&self) -> Option<Dialect> {
+        serde_json::from_slice(&std::fs::read(self.data.join(DIALECT_NOTE)).ok()?).ok()
+    }
+
+    /// Saves the estate's dialect, or that it has none yet.
+    ///
+    /// # Errors
+    /// If the file cannot be written.
+    pub(crate) fn save_estate_dialect(&self, dialect: Option<Dialect>) -> Result<(), Failure> {
+        if dialect == self.estate_dialect() {
+            return Ok(());
+        }
+        let json = serde_json::json!(dialect).to_string();
+        write(&self.data.join(DIALECT_NOTE), json.as_bytes(), Readers::Everybody)
+    }
+
     /// Keeps the default store out of version control.
     pub(crate) fn ignore_store(&self) {
         ignore(&self.store());
@@ -351,9 +370,7 @@ impl WorkingDirectory {
 pub(crate) fn has_configuration(directory: &Path) -> bool {
     let entries =
         Disk::new(directory.to_owned()).read_directory(Path::new(".")).unwrap_or_default();
-    entries
-        .iter()
-        .any(|entry| language::Dialect::OpenTofu.is_module_file(&entry.name.to_string_lossy()))
+    entries.iter().any(|entry| Dialect::OpenTofu.is_module_file(&entry.name.to_string_lossy()))
 }
 
 /// Keeps a store's directory out of version control: it holds sensitive values and keys.

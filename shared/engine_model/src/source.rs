@@ -21,6 +21,8 @@ pub const LOCK_FILE: &str = providers::install::Locks::FILE;
 /// An empty file in the bundle of an OpenTofu configuration. A saved plan is read in the dialect
 /// that it was made in.
 const OPENTOFU_MARKER: &str = ".terraform/opentofu";
+/// An empty file in the bundle of a configuration whose dialect a setting has chosen.
+const DIALECT_SETTING_MARKER: &str = ".terraform/dialect-setting";
 
 /// A configuration with the files that it was read from.
 #[derive(Clone, Debug)]
@@ -87,6 +89,9 @@ pub fn read_into(
     if configuration.dialect() == Dialect::OpenTofu {
         read.insert(OPENTOFU_MARKER.into(), Bytes::new());
     }
+    if inputs.dialect.is_some() {
+        read.insert(DIALECT_SETTING_MARKER.into(), Bytes::new());
+    }
     if !configuration.computed_sources.is_empty()
         && let Ok(json) = serde_json::to_vec(&configuration.computed_sources)
     {
@@ -128,6 +133,33 @@ pub fn from_bundle(bundle: &Bundle) -> (Source, Diagnostics) {
 /// The dialect that a saved plan was made in.
 pub fn dialect_of(bundle: &Bundle) -> Dialect {
     if bundle.files.contains_key(OPENTOFU_MARKER) { Dialect::OpenTofu } else { Dialect::Terraform }
+}
+
+/// The dialect that a configuration was read in, and whether it may replace the estate's.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DialectChoice {
+    /// A setting has chosen it, so it replaces the estate's.
+    Set(Dialect),
+    /// It counts only for an estate that has none.
+    Assumed(Dialect),
+}
+
+impl DialectChoice {
+    pub fn from_bundle(bundle: &Bundle) -> DialectChoice {
+        if bundle.files.contains_key(DIALECT_SETTING_MARKER) {
+            DialectChoice::Set(dialect_of(bundle))
+        } else {
+            DialectChoice::Assumed(dialect_of(bundle))
+        }
+    }
+
+    /// The dialect of an estate that has had `known` so far.
+    pub fn over(self, known: Option<Dialect>) -> Dialect {
+        match self {
+            DialectChoice::Set(dialect) => dialect,
+            DialectChoice::Assumed(dialect) => known.unwrap_or(dialect),
+        }
+    }
 }
 
 /// The files that diagnostics from validating or applying a plan refer to. Those read the plan's

@@ -17,7 +17,7 @@ use engine_model::plan::clean::SuspectedDrift;
 use engine_model::plan::options::{PlanOptions, Variables};
 use engine_model::planned_upstream::PlannedUpstream;
 use engine_model::saved_plan::{self, ENGINE_VERSION, PlannedCommit, SavedPlan};
-use engine_model::source::Source;
+use engine_model::source::{DialectChoice, Source};
 use engine_model::state::existing_state::{NewEstate, check_existing_state};
 use engine_model::verdict::Verdict;
 use engine_plan::planner::ignored_paths;
@@ -288,7 +288,8 @@ pub(crate) async fn first_reading(
 /// Reads the records as a plan does, without creating the estate.
 ///
 /// # Errors
-/// If they cannot be read, a record has vanished, or state may exist elsewhere.
+/// If they cannot be read, a record has vanished, state may exist elsewhere, or the estate has
+/// another dialect.
 pub async fn read_checked(
     context: &OperationContext,
     source: &Source,
@@ -300,5 +301,10 @@ pub async fn read_checked(
     let recorded = reading.header.is_some();
     let workspace = &context.environment.workspace;
     check_existing_state(recorded, &source.backend, &files, workspace, new_estate)?;
+    let read = source.configuration.dialect();
+    let estate = DialectChoice::from_bundle(&source.bundle).over(reading.dialect());
+    if read != estate {
+        return Err(RunError::OtherDialect { estate, read });
+    }
     Ok(reading)
 }

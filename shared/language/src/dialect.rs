@@ -3,14 +3,14 @@
 use std::collections::HashSet;
 use std::path::Path;
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use values::address::ProviderAddress;
 
 use crate::files::{FileKind, FileSystem};
 
 /// The program whose rules a configuration follows. All modules of a configuration have the same
 /// dialect.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Dialect {
     #[default]
@@ -48,6 +48,22 @@ impl Dialect {
             })
         };
         if has_tofu_file || locks_from_opentofu() { Dialect::OpenTofu } else { Dialect::Terraform }
+    }
+
+    /// The name of the dialect's program, for use in sentences.
+    pub fn program(self) -> &'static str {
+        match self {
+            Dialect::Terraform => "Terraform",
+            Dialect::OpenTofu => "OpenTofu",
+        }
+    }
+
+    /// The line of `plumb.toml` that selects the dialect.
+    pub fn setting(self) -> &'static str {
+        match self {
+            Dialect::Terraform => "dialect = \"terraform\"",
+            Dialect::OpenTofu => "dialect = \"opentofu\"",
+        }
     }
 
     /// The registry host for provider and module addresses that do not name one.

@@ -134,8 +134,8 @@ pub enum ArtifactsTable {
 pub struct LanguageTable {
     /// Whether `required_version` goes unchecked in all modules. Newer syntax is still refused.
     pub ignore_required_version: bool,
-    /// Whether configurations follow Terraform or OpenTofu. By default it is
-    /// [detected](docs/reference/compatibility.md#opentofu).
+    /// Whether configurations follow Terraform or OpenTofu. By default, each estate keeps
+    /// [its own](docs/reference/compatibility.md#opentofu).
     #[schemars(with = "Option<String>", extend("enum" = ["terraform", "opentofu"]))]
     pub dialect: Option<language::Dialect>,
     /// More types of

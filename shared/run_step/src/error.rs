@@ -253,6 +253,7 @@ impl StepError {
             StepError::Run(error) => match (&**error, error.code()) {
                 (_, Some(code)) => return code.as_str().to_owned(),
                 (RunError::ExistingState(_) | RunError::StateSource(_), None) => "existing_state",
+                (RunError::OtherDialect { .. }, None) => "configuration",
                 (RunError::Contract(_), None) => "contract",
                 (RunError::Signing(_), None) => "signing",
                 (RunError::Estate(_), None) => "store",

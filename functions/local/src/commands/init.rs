@@ -99,10 +99,19 @@ async fn init(session: &Session, flags: &Flags) -> Result<u8, Failure> {
                 session.register(&workspace, Occasion::Migration).await?;
             }
         }
-        first_contact(session, &root.settings, &sources, flags).await?
+        let existing = first_contact(session, &root.settings, &sources, flags).await?;
+        session.directory.save_estate_dialect(existing.dialect())?;
+        existing
     } else {
         ExistingObjects::Ignored
     };
+    // The root module leads to the estate, so it was read before the estate's dialect was known.
+    if root.dialect != session.dialect() {
+        (root, diagnostics) = session.read_root(&sources);
+        if diagnostics.has_errors() {
+            return Err(invalid_configuration(session, diagnostics, sources));
+        }
+    }
     if flags.switch("get", true) {
         install_modules(session, root, &sources, flags).await?;
     }
@@ -281,9 +290,7 @@ async fn first_contact(
         match selection {
             Selection::Terraform { place, copy, .. } => {
                 report_read_only(session, &place);
-                return Ok(ExistingObjects::Read(
-                    provider_installation::providers_of(&copy).await?,
-                ));
+                return ExistingObjects::read(&copy).await;
             }
             Selection::Unknown(error) => {
                 // Until there are records, only the `cloud` block locates the state, so it must be
@@ -330,7 +337,10 @@ async fn first_contact(
         session.register(&session.workspace, Occasion::Change).await?;
     }
     crate::plan_keys::prepare(session).await?;
-    Ok(ExistingObjects::Recorded)
+    match session.estate(Opening::Existing).await? {
+        Some((estate, _)) => ExistingObjects::read(&estate).await,
+        None => Ok(ExistingObjects::Ignored),
+    }
 }
 
 async fn install_modules(

@@ -402,7 +402,8 @@ async fn record(
 ) -> Result<(Estate, TakenOver), Failure> {
     let location = destination(session).await?;
     let (to, terms) = session.create(&location).await?;
-    let migration = Migration { file, name, to: &to, terms: terms.as_ref() };
+    let dialect = session.dialect_choice();
+    let migration = Migration { file, name, to: &to, dialect, terms: terms.as_ref() };
     let outcome = migration.run(&session.principal()).await;
     if !location.is_next_to_object() {
         return Ok((to, outcome?));

@@ -72,6 +72,65 @@ fn a_saved_plan_keeps_the_dialect_that_it_was_made_in() {
     assert_eq!(scene.succeed(&["output", "-raw", "a"]).stdout, "a+b");
 }
 
+const OBJECT: &str = "resource \"terraform_data\" \"a\" {}\n";
+const REMOVED: &str = "removed { from = terraform_data.a }\n";
+
+/// Whether a plan destroys the object of a `removed` block, as only Terraform's dialect does.
+fn destroys(scene: &Scene) -> bool {
+    scene.write("main.tf", REMOVED.as_bytes());
+    scene.succeed(&["plan", "-no-color"]).stdout.contains("1 to destroy")
+}
+
+fn remove(scene: &Scene, name: &str) {
+    std::fs::remove_file(scene.path().join(name)).unwrap();
+}
+
+#[test]
+fn an_estate_keeps_the_dialect_of_its_first_apply() {
+    for evidence in [("a.tofu", ""), ("plumb.toml", OPENTOFU)] {
+        let scene = Scene::new(&[("main.tf", OBJECT), evidence]);
+        scene.succeed(&["apply", "-auto-approve"]);
+        remove(&scene, evidence.0);
+        scene.run(&["plan"]).assert_refused("The estate has another dialect");
+        scene.succeed(&["init"]);
+        scene.succeed(&["apply", "-auto-approve"]);
+        assert!(!destroys(&scene));
+    }
+}
+
+#[test]
+fn a_migration_stores_the_dialect() {
+    let terraform = Scene::new(&[("main.tf", OBJECT)]);
+    terraform.succeed(&["apply", "-auto-approve"]);
+    let state = terraform.succeed(&["state", "pull"]).stdout;
+    let scene = Scene::new(&[("main.tf", OBJECT), ("a.tofu", ""), ("pulled.json", &state)]);
+    scene.succeed(&["migrate", "-state=pulled.json"]);
+    remove(&scene, "a.tofu");
+    scene.succeed(&["init"]);
+    assert!(!destroys(&scene));
+}
+
+#[test]
+fn only_the_setting_changes_an_estates_dialect() {
+    let scene = Scene::new(&[("main.tf", OBJECT)]);
+    scene.succeed(&["apply", "-auto-approve"]);
+    scene.write(".terraform.lock.hcl", LOCK.as_bytes());
+    scene.succeed(&["init"]);
+    assert!(destroys(&scene));
+    scene.write("a.tofu", b"");
+    scene.run(&["plan"]).assert_refused("a.tofu is not read");
+    remove(&scene, "a.tofu");
+
+    scene.write("main.tf", OBJECT.as_bytes());
+    scene.succeed(&["plan", "-out=earlier"]);
+    scene.write("plumb.toml", OPENTOFU.as_bytes());
+    scene.succeed(&["apply", "-auto-approve"]);
+    remove(&scene, "plumb.toml");
+    scene.succeed(&["apply", "earlier"]);
+    scene.succeed(&["init"]);
+    assert!(!destroys(&scene));
+}
+
 #[test]
 fn what_is_not_implemented_is_refused_by_name() {
     for (text, says) in [

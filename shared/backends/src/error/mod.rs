@@ -17,8 +17,10 @@ use engine_transaction::estate::{
     AdoptionError, CopyError, EstateError, FirstContactError, PushError, TakeOverError,
 };
 use engine_transaction::transaction::TransactionError;
+use language::Dialect;
 use language::diagnostics::Diagnostic;
 use records::contract::ContractError;
+use values::remedy::PLUMB;
 
 /// An operation failed. Problems with a configuration or a provider are returned in the diagnostics
 /// of its outcome instead.
@@ -67,6 +69,12 @@ pub enum RunError {
     /// Terraform's state has something that the records lack.
     #[error(transparent)]
     StateSource(#[from] StateSourceError),
+    /// The configuration was not read in the estate's dialect, and no setting asks for that.
+    #[error(
+        "the estate's dialect is {}'s, but these files were read in {}'s, in which they can have another effect.\n\nTo keep the dialect, run `{PLUMB} init`. For a deployment, commit the lock file that it writes, or set {} under [language] in plumb.toml. To change the dialect, set {} there",
+        .estate.program(), .read.program(), .estate.setting(), .read.setting()
+    )]
+    OtherDialect { estate: Dialect, read: Dialect },
     /// The estate's store cannot be opened.
     #[error(transparent)]
     Open(Box<OpenError>),
@@ -148,6 +156,7 @@ impl RunError {
                 OpenError::Workspace(_) => "Invalid workspace name",
                 _ => "Failed to open the record store",
             },
+            RunError::OtherDialect { .. } => "The estate has another dialect",
             RunError::ExistingState(_) => "State may exist elsewhere",
             RunError::SavedPlan(
                 SavedPlanError::Unwritable { .. } | SavedPlanError::Ephemeral { .. },

@@ -8,6 +8,7 @@ pub mod recorded_objects;
 use crate::checks::CheckResults;
 use crate::object::terraform_data::{NullStore, has_null_store, is_data};
 use crate::object::{DeposedKey, StoredObject};
+use language::Dialect;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use values::Value;
@@ -94,6 +95,17 @@ impl State {
     /// Whether nothing is recorded.
     pub fn is_empty(&self) -> bool {
         self.instances.is_empty() && self.outputs.is_empty()
+    }
+    /// OpenTofu's dialect, if an object has a provider from its registry. Terraform's registry
+    /// shows nothing, because OpenTofu's configurations also name it.
+    pub fn evident_dialect(&self) -> Option<Dialect> {
+        let instances = self.instances.values();
+        let mut objects =
+            instances.flat_map(|instance| instance.current.iter().chain(instance.deposed.values()));
+        let registry = Dialect::OpenTofu.registry();
+        objects
+            .any(|object| &*object.provider.provider.host == registry)
+            .then_some(Dialect::OpenTofu)
     }
     /// Instances of one resource, in all instances of its module, in order.
     pub fn by_resource(&self) -> BTreeMap<ConfigResource, Vec<&ResourceInstance>> {

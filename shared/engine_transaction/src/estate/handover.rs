@@ -9,6 +9,7 @@ use engine_model::record_format::body::Seal;
 use engine_model::record_format::body::fields::{
     HANDOVER, MIRRORS_STATE, POINTER_WRITTEN, TERRAFORM_VERSION,
 };
+use engine_model::source::DialectChoice;
 use engine_model::state::State;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use records::{Key, PutMode};
@@ -62,10 +63,16 @@ impl Estate {
             .is_some_and(|(recorded, configured)| !recorded.may_be(configured))
     }
 
-    /// Records the version of Terraform that wrote the migrated state, unless one is recorded.
-    pub async fn record_terraform_version(&self, version: &str) -> Result<(), EstateError> {
+    /// Records the dialect of the migrated state, and the version of its writer unless one is
+    /// recorded.
+    pub async fn record_writer(
+        &self,
+        dialect: DialectChoice,
+        version: &str,
+    ) -> Result<(), EstateError> {
         let Some(header) = self.read_header().await? else { return Ok(()) };
         let note = |header: &mut EstateHeader| {
+            header.choose_dialect(dialect);
             TERRAFORM_VERSION.write_once(&mut header.unknown, &version.to_owned());
         };
         self.change_header(Some(header), note).await.map(drop)

@@ -8,6 +8,7 @@ mod clean_index;
 mod compare_and_swap;
 mod copying;
 mod damage;
+mod dialect;
 mod excerpt;
 pub mod foreign;
 mod former_name;

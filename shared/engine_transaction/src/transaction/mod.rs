@@ -69,6 +69,7 @@ use engine_model::record_format::body::fields::{CommitApply, RESULT, StoredResul
 use engine_model::record_format::body::{
     FORMAT, JournalBody, Phase, TransactionBody, WrittenBy, encode,
 };
+use engine_model::source::DialectChoice;
 use engine_model::transaction_config::TransactionConfig;
 use engine_model::turns::TurnPolicy;
 use estate_recorder::RecorderStart;
@@ -146,6 +147,7 @@ pub struct Executing {
     /// is set on first use, after the providers have ended.
     quiet: OnceLock<Duration>,
     result: Option<StoredResult>,
+    dialect: Option<DialectChoice>,
     /// The end of the history when this invocation decided. `None` if an earlier one did.
     history: Option<Head>,
 }
@@ -289,6 +291,7 @@ impl Transaction {
             lease: self.lease.clone(),
         }));
         Executing {
+            dialect: None,
             transaction: self,
             recorder,
             reading,
@@ -429,6 +432,11 @@ impl Executing {
         self.transaction.observed = observed;
     }
 
+    /// Sets the dialect that the commit stores.
+    pub fn record_dialect(&mut self, dialect: DialectChoice) {
+        self.dialect = Some(dialect);
+    }
+
     /// The instances whose creates are in doubt, or will be if the transaction commits now.
     pub fn in_doubt(&self) -> Vec<ResourceInstance> {
         self.recorder.in_doubt()
@@ -527,12 +535,15 @@ impl Executing {
             impure_inputs::forget(body);
         };
         self.transaction.lease.release(end).await?;
-        let record_history = |header: &mut EstateHeader| {
+        let record_facts = |header: &mut EstateHeader| {
+            if let Some(dialect) = self.dialect {
+                header.choose_dialect(dialect);
+            }
             if let Some(history) = &history {
                 history.record_in(header);
             }
         };
-        self.transaction.leave(&finished, record_history).await?;
+        self.transaction.leave(&finished, record_facts).await?;
         let expiry = self.transaction.config.plan_expiry;
         let header = &self.transaction.header;
         let written = self.recorder.written();

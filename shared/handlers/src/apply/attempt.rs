@@ -23,6 +23,7 @@ use engine_model::environment::stop::StopCause;
 use engine_model::plan::{Plan, PlanMode};
 use engine_model::record_format::body::UNSAVED;
 use engine_model::saved_plan::{PlannedCommit, SavedPlan};
+use engine_model::source::DialectChoice;
 use engine_model::turns::may_edit_unknown_parent;
 use engine_model::verdict::{RejectCode, Stage, Verdict};
 use engine_plan::planner::fresh_inputs::ProviderInputs;
@@ -328,6 +329,7 @@ impl<'a> Attempt<'a> {
             .execute(&self.configuration, self.plan.clone(), executing, options, &self.schedule)
             .await;
         executing.record_durations(self.schedule.observed());
+        executing.record_dialect(DialectChoice::from_bundle(&self.saved.bundle));
         self.diagnostics.extend(diagnostics);
 
         let mut must_pause = applied.ending == Ending::Continue;

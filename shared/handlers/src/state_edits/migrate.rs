@@ -5,6 +5,7 @@ use backends::RunError;
 use backends::state_content::parse;
 use backends::stores::ContractTerms;
 use engine_model::environment::identifiers::Principal;
+use engine_model::source::DialectChoice;
 use engine_model::state::State;
 use engine_model::state_file;
 use engine_transaction::estate::Estate;
@@ -19,6 +20,8 @@ pub struct Migration<'a> {
     pub name: &'a str,
     /// The estate that receives the records.
     pub to: &'a Estate,
+    /// The dialect of the configuration that the state belongs to.
+    pub dialect: DialectChoice,
     /// The settings that the store must have.
     pub terms: Option<&'a ContractTerms>,
 }
@@ -56,7 +59,11 @@ impl Migration<'_> {
             if records.is_some() {
                 warnings.extend(gzip_warning(&state, &terraform_version));
             }
-            self.to.record_terraform_version(&terraform_version).await?;
+            let dialect = match self.dialect {
+                DialectChoice::Set(_) => self.dialect,
+                assumed => DialectChoice::Assumed(assumed.over(state.evident_dialect())),
+            };
+            self.to.record_writer(dialect, &terraform_version).await?;
         }
         Ok(TakenOver { records, warnings })
     }
@@ -67,10 +74,7 @@ impl Migration<'_> {
 fn gzip_warning(state: &State, version: &str) -> Option<Diagnostic> {
     let mut numbers = version.split('.').map(|number| number.parse::<u32>().ok());
     let release = (numbers.next()??, numbers.next()??);
-    let mut objects = state.instances.values().filter_map(|instance| instance.current.as_ref());
-    let is_from_opentofu =
-        objects.any(|object| &*object.provider.provider.host == Dialect::OpenTofu.registry());
-    if !is_from_opentofu || release < (1, 13) {
+    if state.evident_dialect() != Some(Dialect::OpenTofu) || release < (1, 13) {
         return None;
     }
     let detail = format!(

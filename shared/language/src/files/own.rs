@@ -12,6 +12,8 @@ pub const UNRECORDED: &str = "plumb-unrecorded-";
 
 /// The file in Terraform's data directory that names the stores last used.
 pub const STORE_NOTE: &str = "plumb-stores.json";
+/// The file in Terraform's data directory that names the estate's dialect.
+pub const DIALECT_NOTE: &str = "plumb-dialect.json";
 /// The folder of saved backend settings in Terraform's data directory.
 pub const BACKEND_NOTES: &str = "plumb-backend";
 
@@ -60,6 +62,7 @@ pub(super) fn is_own(path: &Path) -> bool {
     holds_records(path)
         || is_pointer(path)
         || path.ends_with(STORE_NOTE)
+        || path.ends_with(DIALECT_NOTE)
         || path.ends_with(Path::new(".terraform").join(BACKEND_NOTES))
         // `TF_DATA_DIR` can give the data directory another name.
         || (path.ends_with(BACKEND_NOTES) && path.with_file_name(STORE_NOTE).exists())

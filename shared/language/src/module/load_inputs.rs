@@ -32,8 +32,10 @@ pub struct LoadInputs<'a> {
     pub home_directory: Option<PathBuf>,
     /// Whether to skip the check of `required_version`.
     pub ignore_required_version: bool,
-    /// The dialect, if a setting chooses it. Otherwise it is detected.
+    /// The dialect, if a setting chooses it.
     pub dialect: Option<Dialect>,
+    /// The dialect that the estate has, if it is known.
+    pub estate_dialect: Option<Dialect>,
     /// The value of `terraform.workspace`, which only OpenTofu knows this early.
     pub workspace: Arc<str>,
     /// The results of an earlier evaluation, to use instead of variables. A saved plan has them.
@@ -53,15 +55,16 @@ impl<'a> LoadInputs<'a> {
             home_directory: None,
             ignore_required_version: false,
             dialect: None,
+            estate_dialect: None,
             workspace: "default".into(),
             saved_sources: None,
         }
     }
 
-    /// The dialect that the setting chooses, or else the detected one. Everything else takes its
-    /// dialect from here.
+    /// The dialect that the setting chooses, or else the estate's, or else the detected one.
+    /// Everything else takes its dialect from here.
     pub fn dialect(&self) -> Dialect {
-        self.dialect.unwrap_or_else(|| Dialect::detect(self.files))
+        self.dialect.or(self.estate_dialect).unwrap_or_else(|| Dialect::detect(self.files))
     }
 }
 

@@ -1,4 +1,4 @@
-//! Finds `.tofu` files in the modules of a configuration that was detected as Terraform's.
+//! Finds `.tofu` files in the modules of a configuration that is Terraform's without a setting.
 
 use super::directory::file_names;
 use super::{ModuleNode, ModuleSource};
@@ -19,7 +19,6 @@ pub(super) fn unread(files: &dyn FileSystem, root: &ModuleNode) -> Diagnostics {
             (&**child, is_local && matches!(child.source, Some(ModuleSource::Local(_))))
         }));
         let directory = &node.module.directory;
-        let Some(call) = node.call_span else { continue };
         if !seen.insert(directory) {
             continue;
         }
@@ -36,14 +35,12 @@ pub(super) fn unread(files: &dyn FileSystem, root: &ModuleNode) -> Diagnostics {
         };
         let summary = "Module has files that only OpenTofu reads";
         let detail = format!(
-            "{} is not read, because the root module has neither .tofu files nor a lock file from OpenTofu. {HOW_TO_SELECT_OPENTOFU} To skip such files as Terraform does, set dialect = \"terraform\".",
+            "{} is not read, because this configuration is in Terraform's dialect. {HOW_TO_SELECT_OPENTOFU} To skip such files as Terraform does, set dialect = \"terraform\".",
             directory.join(name).display()
         );
-        diagnostics.push(if is_local {
-            Diagnostic::error(summary, detail).at(call)
-        } else {
-            Diagnostic::warning(summary, detail).at(call)
-        });
+        let mut diagnostic = Diagnostic::error(summary, detail);
+        diagnostic.subject = node.call_span;
+        diagnostics.push(if is_local { diagnostic } else { diagnostic.as_warning() });
     }
     diagnostics
 }

@@ -35,7 +35,8 @@ fn a_push_that_only_changes_protection_is_applied() {
         serving.approve(&run, &grace, &waiting);
         serving.reaches(&run, &grace, "applied");
         laptop.scene.write("network/main.tf", b"");
-        let planned = laptop.scene.run(&["-chdir=network", "plan"]);
+        let dialect = [("PLUMB__LANGUAGE__DIALECT", "terraform")];
+        let planned = laptop.scene.run_with(&["-chdir=network", "plan"], &dialect, "");
         let text = flat(&(planned.stdout + &planned.stderr));
         assert!(text.contains(plan_without_block), "{commit}: {text}");
         let is_refused = text.contains("cannot be destroyed");

@@ -5,6 +5,7 @@ mod affected;
 mod catalog;
 mod confinement;
 mod dependencies;
+mod dialect;
 mod eks;
 mod findings;
 mod google_federation;

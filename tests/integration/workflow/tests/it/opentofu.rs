@@ -35,13 +35,8 @@ fn state(estate: &Estate) -> Value {
 fn an_estate_that_becomes_opentofus_keeps_its_objects_and_its_provider_configuration() {
     let estate = Estate::new(THINGS);
     estate.succeed(&["apply", "-auto-approve"]);
-    estate.write("extra.tofu", "");
-    let output = estate.succeed(&["plan", "-detailed-exitcode"]);
-    assert!(
-        output.flat().contains("Providers now come from registry.opentofu.org"),
-        "{}",
-        output.printed()
-    );
+    estate.write("plumb.toml", "[language]\ndialect = \"opentofu\"\n");
+    estate.assert_settled();
     assert_eq!(estate.shown().len(), 2);
 
     estate.configure(&format!(
@@ -61,21 +56,26 @@ fn an_estate_that_becomes_opentofus_keeps_its_objects_and_its_provider_configura
         state(&estate)["resources"][0]["provider"],
         r#"provider["registry.opentofu.org/plumbline/test"]"#
     );
-    assert!(!estate.succeed(&["plan", "-detailed-exitcode"]).flat().contains("Providers now"));
+    estate.assert_settled();
 }
 
 #[test]
-fn a_removed_block_does_not_destroy_because_the_last_tofu_file_is_gone() {
+fn without_a_stored_dialect_the_providers_show_that_an_estate_is_opentofus() {
     let estate = Estate::new(THINGS);
     estate.write("extra.tofu", "");
     estate.succeed(&["apply", "-auto-approve"]);
+    let header = ".plumb/records/default/estate.record";
+    let mut fields: Value =
+        serde_json::from_slice(&std::fs::read(estate.path().join(header)).unwrap()).unwrap();
+    assert_eq!(fields.as_object_mut().unwrap().remove("dialect"), Some(json!("opentofu")));
+    estate.write(header, &fields.to_string());
     std::fs::remove_file(estate.path().join("extra.tofu")).unwrap();
     estate.configure(&format!("{KEPT}removed {{ from = test_thing.dropped }}\n"));
     estate
         .run(&["apply", "-auto-approve"])
-        .assert_failed(&["Ambiguous removed block", "dialect = \"opentofu\""]);
+        .assert_failed(&["The estate has another dialect", "dialect = \"opentofu\""]);
 
-    estate.write("plumb.toml", "[language]\ndialect = \"opentofu\"\n");
+    estate.succeed(&["init"]);
     estate.succeed(&["apply", "-auto-approve"]);
     assert_eq!(estate.things().len(), 2);
     assert_eq!(estate.recorded(), ["test_thing.kept".to_owned()].into());

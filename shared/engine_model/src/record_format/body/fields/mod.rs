@@ -42,6 +42,7 @@ use super::{Destination, UnknownFields};
 use crate::durations::RecordedDurations;
 use crate::foreign_fields::{FileFields, InstanceFields};
 use crate::impure_inputs::ImpureInputs;
+use language::Dialect;
 use records::Encryption;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -95,6 +96,8 @@ fields! { unreadable_in_estate:
     /// The version of Terraform that wrote the migrated state.
     TERRAFORM_VERSION: String = "migrated_terraform_version", Optional,
         "Terraform before 1.6 may refuse a state that is written from these records";
+    DIALECT: Dialect = "dialect", Essential,
+        "the dialect is detected from the files again, so set it in plumb.toml";
     /// The unknown fields of the migrated or pushed state, except those of its resources.
     FILE_FIELDS: FileFields = "foreign_fields", Optional,
         "a state that is written from these records lacks the fields that Plumbline does not know";
