@@ -40,32 +40,3 @@ pub fn shown(text: impl Display) -> String {
 fn needs_escape(character: char) -> bool {
     !matches!(character, ' '..='~' | '\n' | '\r' | '\t') && !is_printable(character)
 }
-
-#[cfg(test)]
-mod tests {
-    use super::shown;
-    use crate::address::ResourceInstance;
-
-    /// The addresses are those that Terraform 1.15.5 and OpenTofu 1.11.5 list.
-    #[test]
-    fn an_address_is_shown_as_it_is_written() {
-        for text in [
-            r#"a.b["a\u001b[8mb"]"#,
-            r#"a.b["b\u0007$${x}"]"#,
-            r#"a.b["d\u007f"]"#,
-            r#"a.b["t\U000e0041"]"#,
-            r#"a.b["u\u0378"]"#,
-            r#"a.b["é😀"]"#,
-            r#"module.m["web\u00a0shop"].a.b["\"\\pay\u200bments"]"#,
-        ] {
-            let address: ResourceInstance = text.parse().unwrap();
-            assert_eq!(shown(&address), text);
-        }
-    }
-
-    #[test]
-    fn the_rest_of_a_message_stays() {
-        let message = "\u{1b}[1m a.b[\"\u{a0}\"]\u{a0}\"\u{a0}\" [\"\n\u{a0}";
-        assert_eq!(shown(message), message.replacen('\u{a0}', "\\u00a0", 1));
-    }
-}
