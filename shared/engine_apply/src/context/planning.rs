@@ -57,7 +57,6 @@ impl Context {
         let work = async {
             let mut diagnostics = self.checked(configuration, &pool).await;
             diagnostics.extend(options.contradiction());
-            diagnostics.extend(planner::check_dialect_change(configuration, &previous));
             diagnostics.extend(provisioning::unsupported(configuration, mode));
             diagnostics.extend(planner::contradicting_blocks(configuration, &options));
             let now = self.environment.clock.now();

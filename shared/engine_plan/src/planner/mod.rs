@@ -6,7 +6,6 @@ mod data;
 mod deferring;
 mod deletion;
 mod dependencies;
-mod dialect_change;
 mod early_reads;
 mod footprints;
 pub mod fresh_inputs;
@@ -42,7 +41,6 @@ mod type_change;
 mod upstream;
 
 pub use data::{read as read_data_source, unread};
-pub use dialect_change::check as check_dialect_change;
 pub use generated::GeneratedResource;
 pub use generated::generate;
 pub use graph::build as build_graph;
