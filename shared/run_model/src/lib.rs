@@ -5,6 +5,7 @@
 pub mod advice;
 pub mod artifact;
 pub mod author;
+pub mod board;
 pub mod branch_log;
 pub mod changed_paths;
 pub mod codes;

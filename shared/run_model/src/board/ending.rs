@@ -1,0 +1,261 @@
+//! Admits applies, and notes how runs end.
+
+use super::estate_set::EstateIndex;
+use super::facts::{
+    Admission, Board, Contents, Followed, Mark, MarkKey, Phase, Report, Run, RunIndex,
+};
+use super::jobs::execution;
+use super::news::ChangedOutputs;
+use super::order::Order;
+use super::terms::{Cause, Kind, Outcome, Setback, Tick};
+use crate::reference::EstateReference;
+
+/// From now on, the estate may have any part of the run's plan.
+pub(super) fn admit(board: &mut Board, at: RunIndex) {
+    let job = board.tick();
+    let run = board.estates[at.estate].runs[at.run].clone();
+    let target = use_attempt(board, at.estate, &run);
+    let before = board.estates[at.estate].contents.clone();
+    let undone = board.between(at.estate, run.position.push, before.reached.reach);
+    let undone: Vec<Tick> = undone.map(|push| push.at).collect();
+    let estate = &mut board.estates[at.estate];
+    for push in undone {
+        estate.mark(push, Setback::RolledBack, Some(run.number), job);
+    }
+    let contents = &mut estate.contents;
+    if run.position.push < contents.applied.push {
+        contents.applied = run.position.clone();
+    }
+    if run.position.reach > contents.reached.reach {
+        contents.reached = run.position;
+    }
+    if matches!(run.kind, Kind::Variables | Kind::Destroy | Kind::Upload) {
+        contents.apart = Some(run.kind);
+    }
+    contents.is_destroyed = false;
+    estate.runs[at.run].phase = Phase::Applying(Box::new(Admission { job, target, before }));
+}
+
+/// If a run is an attempt at its estate's target, notes that, and returns the target.
+fn use_attempt(board: &mut Board, estate: EstateIndex, run: &Run) -> Option<Tick> {
+    let target = board.target(estate);
+    let oldest = target.push.min(run.position.push);
+    let newest = target.reach.max(run.position.reach);
+    if run.kind != Kind::Full
+        || (target != run.position && board.has_between(estate, oldest, newest))
+    {
+        return None;
+    }
+    board.estates[estate].due = None;
+    Some(board.estates[estate].target_since)
+}
+
+/// Lists an ended run until its report is queued.
+pub(super) fn report(board: &mut Board, estate: EstateReference, mut run: Run, outcome: Outcome) {
+    let job = board.tick();
+    if outcome == Outcome::Superseded && run.phase != Phase::Waiting {
+        // That execution is still busy with its job.
+        run.execution = None;
+    }
+    let execution = execution(&run, job);
+    let report = Report { estate, job, execution, commit: run.position.commit, outcome };
+    board.reports.insert(run.id, report);
+}
+
+/// Ends some runs of an estate as superseded, which changes nothing else.
+pub(super) fn supersede(board: &mut Board, estate: EstateIndex, is_chosen: impl Fn(&Run) -> bool) {
+    let runs = board.estates[estate].runs.extract_if(.., |run| is_chosen(run));
+    for run in runs.collect::<Vec<Run>>() {
+        report(board, board.estates.keys()[estate].clone(), run, Outcome::Superseded);
+    }
+}
+
+pub(super) fn end(
+    board: &mut Board,
+    order: &Order,
+    at: RunIndex,
+    outcome: Outcome,
+    outputs: &ChangedOutputs,
+) {
+    let now = board.tick();
+    let index = at.estate;
+    let run = board.estates[index].runs.remove(at.run);
+    if let Phase::Applying(admission) = &run.phase {
+        let estate = &mut board.estates[index];
+        if matches!(
+            outcome,
+            Outcome::Succeeded | Outcome::Failed | Outcome::Stopped | Outcome::Lost
+        ) {
+            estate.touched = now;
+            estate.contents.is_destroyed =
+                run.kind == Kind::Destroy && outcome == Outcome::Succeeded;
+            confirm_rollback(board, index, &run);
+            tell_readers(board, order, index, &run, outputs);
+        } else {
+            estate.contents = admission.before.clone();
+            estate.unmark(run.number);
+        }
+    }
+    if run.kind == Kind::Full && outcome != Outcome::Superseded {
+        end_attempt(board, index, &run, outcome);
+    }
+    report(board, board.estates.keys()[index].clone(), run, outcome);
+}
+
+fn end_attempt(board: &mut Board, index: EstateIndex, run: &Run, outcome: Outcome) {
+    let target = match &run.phase {
+        Phase::Applying(admission) => admission.target,
+        Phase::Waiting | Phase::Planning => use_attempt(board, index, run),
+    };
+    let estate = &mut board.estates[index];
+    estate.last_run = Some((run.id.clone(), outcome));
+    match outcome {
+        Outcome::Succeeded => succeed(board, index, run, target),
+        Outcome::Lost => {
+            estate.due.get_or_insert(Cause::Outage(run.id.clone()));
+        }
+        Outcome::Stale => {
+            if let Some(target) = target.filter(|target| *target > estate.stale_target) {
+                estate.stale_target = target;
+                estate.due.get_or_insert(Cause::Stale(run.id.clone()));
+            }
+        }
+        Outcome::Failed => set_back(board, index, run, Setback::Failed, target),
+        Outcome::Stopped => set_back(board, index, run, Setback::Declined, target),
+        Outcome::Declined => {
+            set_back(board, index, run, Setback::Declined, target);
+            withdraw_rollback(board, index, run);
+        }
+        Outcome::Refused | Outcome::Superseded => {}
+    }
+}
+
+fn succeed(board: &mut Board, index: EstateIndex, run: &Run, target: Option<Tick>) {
+    let changes = board.carried(index, run.position.reach);
+    let estate = &mut board.estates[index];
+    let applied = run.position.clone();
+    estate.contents = Contents { reached: applied.clone(), applied, ..Contents::default() };
+    estate.touched = board.clock;
+    estate.is_restored &= !run.is_applying();
+    // Outputs that have changed since the plan began are still to be applied.
+    estate.follows.retain(|_, followed| followed.since > run.plan_job);
+    if target.is_some() {
+        estate.marks.retain(|key, mark| {
+            mark.target != target || changes.binary_search(&key.change).is_err()
+        });
+    }
+    if let Some(plan) = run.plan.as_ref().filter(|plan| plan.dependencies.is_complete) {
+        estate.reads.clone_from(&plan.dependencies.estates);
+        estate.used_outputs.clone_from(&plan.dependencies.outputs);
+    }
+}
+
+fn set_back(
+    board: &mut Board,
+    index: EstateIndex,
+    run: &Run,
+    setback: Setback,
+    target: Option<Tick>,
+) {
+    let changes = board.carried(index, run.position.reach);
+    let applied = board.estates[index].contents.applied.push;
+    let newest_push = board.between(index, applied, run.position.reach).next_back();
+    let newest = newest_push.map(|push| push.at).or(changes.last().copied());
+    for change in changes {
+        let new = Mark { at: board.clock, target, is_newest: Some(change) == newest };
+        let key = MarkKey { change, setback, source: None };
+        let mark = board.estates[index].marks.entry(key).or_insert(new);
+        mark.at = new.at;
+        mark.is_newest |= new.is_newest;
+        if mark.target != target {
+            // A success for either target would not make up for the other.
+            mark.target = None;
+        }
+    }
+}
+
+/// Changed outputs carry a run's changes to the estates that use them.
+fn tell_readers(
+    board: &mut Board,
+    order: &Order,
+    index: EstateIndex,
+    run: &Run,
+    outputs: &ChangedOutputs,
+) {
+    let has_changed = match outputs {
+        ChangedOutputs::Named(names) => !names.is_empty(),
+        ChangedOutputs::Unknown => run.plan.as_ref().is_some_and(|plan| plan.changes_outputs),
+    };
+    if !has_changed {
+        return;
+    }
+    let now = board.clock;
+    let name = board.estates.keys()[index].clone();
+    let mut changes = board.carried(index, run.position.reach);
+    if changes.is_empty() {
+        changes.push(run.number);
+    }
+    let applied = board.estates[index].contents.applied.push;
+    let only_follows =
+        !run.is_requested() && !board.has_between(index, applied, run.position.reach);
+    for other in order[index].readers.iter().copied() {
+        let has_target = board.target(other).commit.is_some();
+        let reader = &mut board.estates[other];
+        // A plan that is being made may use more outputs than the board knows.
+        reader.touched = now;
+        let is_used = match outputs {
+            ChangedOutputs::Named(names) if reader.reads.contains(&name) => {
+                reader.used_outputs.any_of(names)
+            }
+            _ => true,
+        };
+        if !is_used || !has_target || reader.contents.is_destroyed {
+            continue;
+        }
+        reader.retarget(now, Cause::Outputs(name.clone(), run.id.clone()));
+        // Every cycle has a step against the order, so outputs cannot go round for ever.
+        let is_circular = only_follows && (order[other].depth, other) < (order[index].depth, index);
+        for change in changes.iter().copied() {
+            reader.follows.insert(change, Followed { since: now, run: Some(run.id.clone()) });
+            if is_circular {
+                reader.mark(change, Setback::Circular, None, now);
+            }
+        }
+    }
+}
+
+/// Once a part of a rollback has been applied, declining the rest no longer withdraws it.
+fn confirm_rollback(board: &mut Board, index: EstateIndex, run: &Run) {
+    if let Some(request) = board.estates[index].rollback.filter(|request| run.number > *request) {
+        for estate in board.estates.values_mut() {
+            estate.rollback.take_if(|other| *other == request);
+        }
+    }
+}
+
+fn withdraw_rollback(board: &mut Board, index: EstateIndex, declined: &Run) {
+    let estate = &board.estates[index];
+    let Some(request) = estate.rollback else { return };
+    if estate.pin.as_ref() != Some(&declined.position) {
+        return;
+    }
+    let members = board.estates.values().filter(|estate| estate.rollback == Some(request));
+    if members.flat_map(|estate| &estate.runs).any(|run| run.is_applying() && run.number > request)
+    {
+        return;
+    }
+    let now = board.tick();
+    for index in 0..board.estates.len() {
+        let estate = &mut board.estates[index];
+        estate.unmark(request);
+        if estate.rollback.take_if(|other| *other == request).is_none() {
+            continue;
+        }
+        estate.follows.remove(&request);
+        if estate.pin.is_some() {
+            estate.pin = (!estate.settings.has_webhooks).then(|| estate.contents.reached.clone());
+            estate.retarget(now, Cause::RollbackDeclined);
+            supersede(board, index, Run::is_pending_full);
+        }
+    }
+}

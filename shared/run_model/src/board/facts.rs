@@ -1,0 +1,387 @@
+//! The facts that the board stores.
+//!
+//! A *change* is a push, a rollback, new settings of an estate, or a run that has changed outputs
+//! without bringing any of those. It is named by the [`Tick`] at which it happened.
+
+use super::estate_set::{EstateIndex, EstateSet};
+use super::news::{EstateSettings, Head};
+use super::terms::{
+    BranchName, Cause, Extent, Kind, Outcome, Plan, PlanDigest, Reasons, Setback, Tick,
+};
+use crate::reference::EstateReference;
+use crate::used_outputs::UsedOutputs;
+use engine_model::environment::identifiers::RunId;
+use indexmap::IndexMap;
+use std::collections::{BTreeMap, BTreeSet};
+
+const DEFAULT_HISTORY: usize = 100;
+
+/// The one record that orders a deployment's runs. The default has no estates.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Board {
+    pub(super) clock: Tick,
+    /// So many of each branch's newest pushes are always kept.
+    pub(super) history: usize,
+    pub(super) settings_version: u64,
+    /// When the removal of an estate last changed the position of another.
+    pub(super) renumbered: Tick,
+    pub(super) branches: BTreeMap<BranchName, Branch>,
+    pub(super) estates: IndexMap<EstateReference, Estate>,
+    /// The first run of each recent request, with the request's time.
+    pub(super) requests: BTreeMap<RunId, i64>,
+    /// Requests from before this time are forgotten, and therefore ignored.
+    pub(super) requests_since: i64,
+    pub(super) reports: BTreeMap<RunId, Report>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Branch {
+    /// The number of its pushes, including forgotten ones.
+    pub(super) count: u64,
+    /// Oldest first.
+    pub(super) pushes: Vec<Push>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Push {
+    pub(super) at: Tick,
+    pub(super) before: Option<String>,
+    pub(super) commit: String,
+    /// The estates that it may concern.
+    pub(super) concerned: EstateSet,
+    /// Those of them that it is known to concern.
+    pub(super) known: EstateSet,
+}
+
+/// A commit's place among the pushes of its branch. The default is before all of them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Position {
+    pub(super) commit: Option<String>,
+    /// It has all of this push.
+    pub(super) push: Tick,
+    /// It has a part of this one, which differs only for a commit in the middle of a push.
+    pub(super) reach: Tick,
+}
+
+/// What an estate's objects were made from.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Contents {
+    /// The estate has all of this commit,
+    pub(super) applied: Position,
+    /// and perhaps parts of those up to this one,
+    pub(super) reached: Position,
+    /// unless a destroy, a run with `-var` or an upload has changed it since.
+    pub(super) apart: Option<Kind>,
+    /// Whether a destroy has succeeded, so that the estate reads nothing.
+    pub(super) is_destroyed: bool,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Estate {
+    pub(super) settings: EstateSettings,
+    /// Whether the settings no longer have it. It stays until its apply has ended.
+    pub(super) is_removed: bool,
+    /// Its `depends_on`.
+    pub(super) declared: BTreeSet<EstateReference>,
+    /// The estates that its plans have read, or that it has declared, since its last success.
+    pub(super) reads: BTreeSet<EstateReference>,
+    pub(super) used_outputs: UsedOutputs,
+    pub(super) contents: Contents,
+    /// The commit of a rollback. Without webhooks, the last submitted commit.
+    pub(super) pin: Option<Position>,
+    /// The request that set the pin, until any estate has applied a part of that rollback.
+    pub(super) rollback: Option<Tick>,
+    /// The changes that it has to apply, apart from the pushes that concern its own files.
+    pub(super) follows: BTreeMap<Tick, Followed>,
+    pub(super) marks: BTreeMap<MarkKey, Mark>,
+    /// When its target last changed. That also names the target.
+    pub(super) target_since: Tick,
+    /// Set while the target is owed an attempt.
+    pub(super) due: Option<Cause>,
+    /// The last target whose plan was stale.
+    pub(super) stale_target: Tick,
+    /// Changes up to this one need a person.
+    pub(super) held_until: Tick,
+    /// Whether its next plan with changes needs a person.
+    pub(super) is_restored: bool,
+    /// When it or its inputs last changed. Plans that began earlier are void.
+    pub(super) touched: Tick,
+    pub(super) runs: Vec<Run>,
+    /// The last full run that has ended without being superseded.
+    pub(super) last_run: Option<(RunId, Outcome)>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Followed {
+    pub(super) since: Tick,
+    /// The upstream run that has brought the change, or the estate's own rollback. `None` for new
+    /// settings.
+    pub(super) run: Option<RunId>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct MarkKey {
+    pub(super) change: Tick,
+    pub(super) setback: Setback,
+    /// For a rollback, the request or run that can still take the mark back.
+    pub(super) source: Option<Tick>,
+}
+
+/// A setback of a change in an estate. Repeated setbacks of one kind share a mark.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Mark {
+    pub(super) at: Tick,
+    /// A success for this very target takes the mark back.
+    pub(super) target: Option<Tick>,
+    /// Whether the change was the newest of its run.
+    pub(super) is_newest: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Run {
+    pub(super) id: RunId,
+    pub(super) number: Tick,
+    pub(super) cause: Cause,
+    pub(super) kind: Kind,
+    pub(super) position: Position,
+    pub(super) phase: Phase,
+    /// The execution that has its job. During a decision, one that is ready for the next job.
+    pub(super) execution: Option<String>,
+    /// The job that makes, or has made, its latest plan.
+    pub(super) plan_job: Tick,
+    /// Whether it was waiting when that job began.
+    pub(super) is_early: bool,
+    pub(super) plan: Option<Plan>,
+    pub(super) approval: Option<Approval>,
+    /// Approvals of what was shown earlier no longer count.
+    pub(super) approvals_since: Tick,
+    /// The estates that it does not wait for, as to the changes up to `newest`.
+    pub(super) lifted: Extent,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Phase {
+    Waiting,
+    Planning,
+    Applying(Box<Admission>),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Admission {
+    pub(super) job: Tick,
+    /// The target that the run is an attempt at, if any.
+    pub(super) target: Option<Tick>,
+    /// What the estate returns to if the apply never begins.
+    pub(super) before: Contents,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Approval {
+    pub(super) digest: PlanDigest,
+    pub(super) shown_at: Tick,
+    pub(super) reasons: Reasons,
+}
+
+/// An ended run whose report is not queued yet.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Report {
+    pub(super) estate: EstateReference,
+    pub(super) job: Tick,
+    pub(super) execution: String,
+    pub(super) commit: Option<String>,
+    pub(super) outcome: Outcome,
+}
+
+impl Default for Board {
+    fn default() -> Board {
+        Board::with_history(DEFAULT_HISTORY)
+    }
+}
+
+impl Board {
+    /// An empty board that always keeps so many pushes of each branch, and at least one.
+    pub fn with_history(pushes: usize) -> Board {
+        Board {
+            clock: Tick::default(),
+            history: pushes.max(1),
+            settings_version: 0,
+            renumbered: Tick::default(),
+            branches: BTreeMap::new(),
+            estates: IndexMap::new(),
+            requests: BTreeMap::new(),
+            requests_since: 0,
+            reports: BTreeMap::new(),
+        }
+    }
+
+    pub fn clock(&self) -> Tick {
+        self.clock
+    }
+
+    pub fn settings_version(&self) -> u64 {
+        self.settings_version
+    }
+
+    pub fn head(&self, branch: &BranchName) -> Option<Head> {
+        let branch = self.branches.get(branch)?;
+        Some(Head { commit: branch.pushes.last()?.commit.clone(), count: branch.count })
+    }
+
+    pub(super) fn tick(&mut self) -> Tick {
+        self.clock = Tick(self.clock.0.saturating_add(1));
+        self.clock
+    }
+
+    pub(super) fn find_run(&self, name: &EstateReference, id: &RunId) -> Option<RunIndex> {
+        let (estate, _, facts) = self.estates.get_full(name)?;
+        Some(RunIndex { estate, run: facts.runs.iter().position(|run| run.id == *id)? })
+    }
+
+    /// All pushes of an estate's branch.
+    pub(super) fn pushes(&self, estate: EstateIndex) -> &[Push] {
+        let name = self.estates[estate].settings.branch.as_ref();
+        name.and_then(|name| self.branches.get(name)).map_or(&[], |branch| &branch.pushes)
+    }
+
+    pub(super) fn pushes_mut(&mut self, estate: EstateIndex) -> &mut [Push] {
+        let name = self.estates[estate].settings.branch.as_ref();
+        match name.and_then(|name| self.branches.get_mut(name)) {
+            Some(branch) => &mut branch.pushes,
+            None => &mut [],
+        }
+    }
+
+    /// The pushes after `old` and up to `new` that may concern an estate.
+    pub(super) fn between(
+        &self,
+        estate: EstateIndex,
+        old: Tick,
+        new: Tick,
+    ) -> impl DoubleEndedIterator<Item = &Push> {
+        let pushes = self.pushes(estate);
+        let pushes = &pushes[..pushes.partition_point(|push| push.at <= new)];
+        let pushes = &pushes[pushes.partition_point(|push| push.at <= old)..];
+        pushes.iter().filter(move |push| push.concerned.contains(estate))
+    }
+
+    pub(super) fn has_between(&self, estate: EstateIndex, old: Tick, new: Tick) -> bool {
+        old < new && self.between(estate, old, new).next().is_some()
+    }
+
+    /// The changes that a run would bring if its commit reached this push, oldest first.
+    pub(super) fn carried(&self, estate: EstateIndex, reach: Tick) -> Vec<Tick> {
+        let facts = &self.estates[estate];
+        let pushes = self.between(estate, facts.contents.applied.push, reach);
+        let mut changes: Vec<Tick> = pushes.map(|push| push.at).collect();
+        changes.extend(facts.follows.keys());
+        changes.sort();
+        changes.dedup();
+        changes
+    }
+
+    /// Whether an estate lacks a push up to this one, or any other change.
+    pub(super) fn is_behind(&self, estate: EstateIndex, reach: Tick) -> bool {
+        let facts = &self.estates[estate];
+        !facts.follows.is_empty() || self.has_between(estate, facts.contents.applied.push, reach)
+    }
+
+    pub(super) fn head_position(&self, estate: EstateIndex) -> Position {
+        self.pushes(estate).last().map(Push::position).unwrap_or_default()
+    }
+
+    pub(super) fn target(&self, estate: EstateIndex) -> Position {
+        self.estates[estate].pin.clone().unwrap_or_else(|| self.head_position(estate))
+    }
+}
+
+/// An open run's place on the board.
+#[derive(Clone, Copy)]
+pub(super) struct RunIndex {
+    pub(super) estate: EstateIndex,
+    pub(super) run: usize,
+}
+
+impl Push {
+    pub(super) fn position(&self) -> Position {
+        Position { commit: Some(self.commit.clone()), push: self.at, reach: self.at }
+    }
+}
+
+impl Estate {
+    pub(super) fn retarget(&mut self, now: Tick, cause: Cause) {
+        self.target_since = now;
+        self.due = Some(cause);
+    }
+
+    pub(super) fn is_idle(&self) -> bool {
+        self.due.is_none() && self.runs.is_empty()
+    }
+
+    pub(super) fn is_gone(&self) -> bool {
+        self.is_removed && self.runs.is_empty()
+    }
+
+    /// Adds a mark that no success takes back, unless the estate has it.
+    pub(super) fn mark(&mut self, change: Tick, setback: Setback, source: Option<Tick>, at: Tick) {
+        let mark = Mark { at, target: None, is_newest: false };
+        self.marks.entry(MarkKey { change, setback, source }).or_insert(mark);
+    }
+
+    pub(super) fn unmark(&mut self, source: Tick) {
+        self.marks.retain(|key, _| key.source != Some(source));
+    }
+}
+
+impl Run {
+    /// A run's first execution has the run's ID as its name, so `api` can start it in advance.
+    pub(super) fn new(
+        id: RunId,
+        number: Tick,
+        cause: Cause,
+        kind: Kind,
+        position: Position,
+    ) -> Run {
+        Run {
+            execution: Some(id.to_string()),
+            id,
+            number,
+            cause,
+            kind,
+            position,
+            phase: Phase::Waiting,
+            plan_job: Tick::default(),
+            is_early: false,
+            plan: None,
+            approval: None,
+            approvals_since: Tick::default(),
+            lifted: Extent::default(),
+        }
+    }
+
+    pub(super) fn is_requested(&self) -> bool {
+        matches!(self.cause, Cause::Request | Cause::SavedPlan)
+    }
+
+    pub(super) fn is_applying(&self) -> bool {
+        matches!(self.phase, Phase::Applying(_))
+    }
+
+    /// Whether it is a full run whose apply is not admitted. An estate has at most one.
+    pub(super) fn is_pending_full(&self) -> bool {
+        self.kind == Kind::Full && !self.is_applying()
+    }
+
+    pub(super) fn job(&self) -> Option<Tick> {
+        match &self.phase {
+            Phase::Waiting => None,
+            Phase::Planning => Some(self.plan_job),
+            Phase::Applying(admission) => Some(admission.job),
+        }
+    }
+
+    /// Its approval, if that is for the changes of its latest plan.
+    pub(super) fn valid_approval(&self) -> Option<&Approval> {
+        let digest = &self.plan.as_ref()?.digest;
+        self.approval.as_ref().filter(|approval| approval.digest == *digest)
+    }
+}

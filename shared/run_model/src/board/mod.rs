@@ -1,0 +1,38 @@
+//! The board: the facts that decide the order of a deployment's runs, and the rules as pure
+//! functions of them. See `docs/internals/board.md`.
+//!
+//! Every writer does the same. It reads the [`Board`], passes its [`News`] to [`Board::decide`],
+//! and writes the board back if nobody else has. Only then does it start the new
+//! [jobs](Board::jobs). Waits, holds, titles and statuses are not stored: a [`View`] computes them.
+
+mod decision;
+mod ending;
+mod estate_set;
+mod facts;
+mod holds;
+mod jobs;
+mod news;
+mod next;
+mod order;
+mod planning;
+mod settings;
+mod statuses;
+mod stored;
+mod targets;
+mod terms;
+mod trimming;
+mod waits;
+
+pub use facts::Board;
+pub use jobs::{Job, Task};
+pub use news::{
+    ChangedOutputs, Concern, EstateSettings, Head, JobId, Movement, News, PushNews, Request,
+    RequestedCommit, SavedPlan, Settings,
+};
+pub use statuses::{
+    Change, CommitStatus, EstateStatus, EstateView, Hold, PushView, RunStatus, RunView, View,
+};
+pub use terms::{
+    BranchName, Cause, Dependencies, Kind, Outcome, Plan, PlanDigest, PlanResult, Reason, Removal,
+    Setback, Shown, Tick,
+};

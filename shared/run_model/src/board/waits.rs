@@ -1,0 +1,179 @@
+//! Which estates a run waits for: those before it, and for a removal its readers.
+
+use super::estate_set::{EstateIndex, EstateSet};
+use super::facts::{Board, Run};
+use super::order::Order;
+use super::terms::{Extent, Kind, Removal, Tick};
+use std::borrow::Cow;
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+/// The estates that lack a change.
+#[derive(Default)]
+pub(super) struct Lacking {
+    pub(super) all: EstateSet,
+    /// Those that it is known to concern.
+    known: EstateSet,
+}
+
+/// The changes that any estate lacks.
+pub(super) fn open_changes(board: &Board) -> BTreeMap<Tick, Lacking> {
+    let mut open = BTreeMap::new();
+    let mut by_applied: Vec<(Tick, EstateIndex)> = Vec::new();
+    for (index, estate) in board.estates.values().enumerate() {
+        by_applied.push((estate.contents.applied.push, index));
+    }
+    by_applied.sort();
+    for branch in board.branches.values() {
+        let mut remaining = by_applied.iter().peekable();
+        let mut behind = EstateSet::default();
+        for push in &branch.pushes {
+            while let Some((_, estate)) = remaining.next_if(|(applied, _)| *applied < push.at) {
+                behind.insert(*estate);
+            }
+            if push.concerned.intersects(&behind) {
+                let all = push.concerned.clone().within(&behind);
+                let known = push.known.clone().within(&behind);
+                open.insert(push.at, Lacking { all, known });
+            }
+        }
+    }
+    for (index, estate) in board.estates.values().enumerate() {
+        for change in estate.follows.keys() {
+            let lacking: &mut Lacking = open.entry(*change).or_default();
+            lacking.all.insert(index);
+            lacking.known.insert(index);
+        }
+    }
+    open
+}
+
+/// A run waits only for estates of a lower rank, so there is no deadlock.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    level: Option<usize>,
+    turn: Turn,
+    estate: EstateIndex,
+}
+
+/// In each stage, upstream estates go first, and removals follow in reverse.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Turn {
+    Forward { depth: usize },
+    Removal { depth: Reverse<usize>, own_level: Option<usize> },
+}
+
+/// A board with the indexes that make each run's waits a few operations on sets.
+pub(super) struct Waits<'b> {
+    pub(super) board: &'b Board,
+    pub(super) order: Cow<'b, Order>,
+    pub(super) open: BTreeMap<Tick, Lacking>,
+    /// For each resource type, the estates whose pending full run creates one.
+    creators: BTreeMap<&'b str, EstateSet>,
+    /// For each estate, those of a lower rank.
+    lower: Vec<EstateSet>,
+}
+
+impl<'b> Waits<'b> {
+    pub(super) fn new(board: &'b Board, order: Cow<'b, Order>) -> Waits<'b> {
+        let mut creators: BTreeMap<&str, EstateSet> = BTreeMap::new();
+        for (index, estate) in board.estates.values().enumerate() {
+            let runs = estate.runs.iter().filter(|run| run.is_pending_full());
+            for created in runs.flat_map(|run| &run.plan).flat_map(|plan| &plan.creates) {
+                creators.entry(created).or_default().insert(index);
+            }
+        }
+        let lower = vec![EstateSet::default(); board.estates.len()];
+        let mut waits = Waits { board, order, open: open_changes(board), creators, lower };
+        let mut ranks: Vec<Rank> =
+            (0..board.estates.len()).map(|index| waits.rank(index)).collect();
+        ranks.sort();
+        let mut lower = EstateSet::default();
+        for rank in ranks {
+            waits.lower[rank.estate].clone_from(&lower);
+            lower.insert(rank.estate);
+        }
+        waits
+    }
+
+    /// A removal goes in the stage of the last reader that it waits for.
+    fn rank(&self, estate: EstateIndex) -> Rank {
+        let place = &self.order[estate];
+        let run = self.board.estates[estate].runs.iter().rfind(|run| run.kind == Kind::Full);
+        let readers = run.map(|run| self.owing_readers(estate, run)).unwrap_or_default();
+        match readers.iter().map(|reader| self.order[reader].level).max() {
+            Some(level) => {
+                let turn = Turn::Removal { depth: Reverse(place.depth), own_level: place.level };
+                Rank { level, turn, estate }
+            }
+            None => Rank { level: place.level, turn: Turn::Forward { depth: place.depth }, estate },
+        }
+    }
+
+    /// The estates that lack any of these changes.
+    pub(super) fn lacking(&self, changes: &[Tick]) -> EstateSet {
+        let mut estates = EstateSet::default();
+        for lacking in changes.iter().filter_map(|change| self.open.get(change)) {
+            estates.add_all(&lacking.all);
+        }
+        estates
+    }
+
+    /// The estates that a run waits for, if the waits for `lifted` do not count.
+    pub(super) fn awaited(&self, estate: EstateIndex, run: &Run, lifted: &Extent) -> EstateSet {
+        let place = &self.order[estate];
+        let changes = self.board.carried(estate, run.position.reach);
+        let (older, newer) = changes.split_at(changes.partition_point(|at| *at <= lifted.newest));
+        let mut lacking = self.lacking(older).without(&lifted.estates);
+        lacking.add_all(&self.lacking(newer));
+        if run.kind != Kind::Full {
+            return lacking.within(&place.up_to_stages);
+        }
+        let mut awaited = lacking.within(&place.before);
+        awaited.add_all(&self.owing_readers(estate, run).without(&lifted.estates));
+        awaited.within(&self.lower[estate])
+    }
+
+    /// Whether an apply is changing the outputs that an estate reads.
+    pub(super) fn has_changing_inputs(&self, estate: EstateIndex) -> bool {
+        let inputs = self.order[estate].inputs.iter();
+        let runs = inputs.flat_map(|input| &self.board.estates[*input].runs);
+        runs.filter(|run| run.is_applying())
+            .flat_map(|run| &run.plan)
+            .any(|plan| plan.changes_outputs)
+    }
+
+    /// An object that moves to a reader must be deleted first, so that is no removal.
+    pub(super) fn removal(&self, estate: EstateIndex, run: &Run) -> Option<Removal> {
+        let plan = run.plan.as_ref()?;
+        let removal = plan.removal?;
+        let readers = self.concerned_readers(estate, run);
+        let mut creators = plan.deletes.iter().filter_map(|name| self.creators.get(name.as_str()));
+        let is_move = creators.any(|creators| creators.intersects(&readers));
+        (run.kind == Kind::Full && !is_move).then_some(removal)
+    }
+
+    /// The readers that have to go before a run, because it is a removal.
+    pub(super) fn owing_readers(&self, estate: EstateIndex, run: &Run) -> EstateSet {
+        let readers = match self.removal(estate, run) {
+            None => return EstateSet::default(),
+            Some(Removal::Objects) => self.concerned_readers(estate, run),
+            Some(Removal::Outputs) => {
+                let readers = self.order[estate].downstream.iter();
+                readers.filter(|reader| self.board.is_behind(*reader, run.position.reach)).collect()
+            }
+        };
+        readers.iter().filter(|reader| !self.board.estates[*reader].contents.is_destroyed).collect()
+    }
+
+    /// The readers that lack one of a run's changes, and that it is known to concern.
+    fn concerned_readers(&self, estate: EstateIndex, run: &Run) -> EstateSet {
+        let mut estates = EstateSet::default();
+        for change in self.board.carried(estate, run.position.reach) {
+            if let Some(lacking) = self.open.get(&change) {
+                estates.add_all(&lacking.known);
+            }
+        }
+        estates.within(&self.order[estate].downstream)
+    }
+}
