@@ -5,7 +5,7 @@ use crate::context::OperationContext;
 use crate::contract::first_contact;
 use crate::drift::{ConfiguredCollector, complete_plan};
 use crate::other_runs;
-use crate::owed_actions;
+use crate::owed_actions::{self, OwedActions};
 use crate::refresh::RefreshSettings;
 use backends::RunError;
 use backends::root_folder::RootFolder;
@@ -157,9 +157,12 @@ async fn make_plan(
     };
     // An owed action is no drift.
     let owes_actions = !matches!(kind, PlanKind::DriftCheck);
-    if owes_actions && let Some(header) = &reading.header {
-        options.owed = header.owed_actions().into_iter().map(|entry| entry.owed).collect();
-    }
+    let owed = if owes_actions {
+        OwedActions::read(&context.estate, &reading).await?
+    } else {
+        OwedActions::default()
+    };
+    options.owed = owed.to_plan.iter().cloned().collect();
     let configured = Arc::new(ConfiguredCollector::default());
     let engine = context.observed_by(configured.clone()).recording_inputs();
     let engine = match kind {
@@ -211,7 +214,7 @@ async fn make_plan(
     };
     complete_plan(&mut saved, reading.header.as_ref(), &configured);
     if owes_actions {
-        diagnostics.extend(owed_actions::drop_obsolete(&mut saved, &reading, &running));
+        diagnostics.extend(owed_actions::drop_obsolete(&mut saved, &reading, &running, &owed));
     }
     if let Some(mut inputs) = engine.take_inputs() {
         if let Some(assumptions) = &mut inputs.assumptions {

@@ -55,13 +55,16 @@ impl Takeover<'_> {
         let InFlight { claim, recorded, .. } = self.in_flight;
         let values = claim.intent().values;
         let planned = values.and_then(|values| PlannedObject::load(settling.schema, &values));
-        let is_planned = planned.as_ref().is_some_and(|planned| {
-            plan.effective_changes().any(|change| {
-                change.address == *settling.address
-                    && change.action.creates()
-                    && settling.has_same_key(&planned.planned, &change.after.unmark_deep())
-                    && !contradicts(&planned.planned, &change.after.unmark_deep())
-            })
+        let next_create = plan
+            .effective_changes()
+            .find(|change| change.address == *settling.address && change.action.creates());
+        let is_planned = next_create.is_some_and(|change| {
+            let next = change.after.unmark_deep();
+            settling.adds_revision()
+                || planned.as_ref().is_some_and(|planned| {
+                    settling.has_same_key(&planned.planned, &next)
+                        && !contradicts(&planned.planned, &next)
+                })
         });
         let create = UnansweredCreate {
             claim,

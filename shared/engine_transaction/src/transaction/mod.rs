@@ -272,6 +272,7 @@ impl Transaction {
         spill: Option<Arc<dyn Spill>>,
     ) -> Result<Executing, TransactionError> {
         let by = self.written_by_of(&self.lease.body().await);
+        Box::pin(self.move_actions(&reading)).await?;
         let history = Box::pin(self.estate.record_start(Some(&reading), &by)).await?;
         self.lease.change(|body| body.phase = Phase::Executing).await?;
         Ok(Executing { history: Some(history), ..self.executing(reading, spill).await })

@@ -5,9 +5,10 @@
 
 use super::commands::{busy, running_holder};
 use super::{Settler, Transaction, TransactionError};
-use crate::estate::{Estate, EstateError, EstateHeader};
+use crate::estate::{Estate, EstateError, EstateHeader, EstateReading};
 use engine_model::environment::identifiers::PlanId;
 use engine_model::plan::actions::{ActionInvocation, FollowedCall, Triggered};
+use engine_model::record_format::body::ClaimedAction;
 use engine_model::record_format::body::fields::{COMMANDS, CommandsRecord, ListedAction};
 use engine_model::saved_plan::SavedPlan;
 use engine_model::verdict::{PLAN_AGAIN, RejectCode, Stage, Verdict};
@@ -57,6 +58,49 @@ impl Estate {
 }
 
 impl Transaction {
+    /// Takes the owed actions along before records are moved. Costs no request unless an instance
+    /// with such actions is moved or forgotten.
+    ///
+    /// Plans take an address without an object to mean that it was deleted. So the actions after a
+    /// deletion are removed if their object leaves its address alive.
+    pub(super) async fn move_actions(&self, reading: &EstateReading) -> Result<(), EstateError> {
+        let Some(header) = &reading.header else { return Ok(()) };
+        if header.owed_actions().is_empty() {
+            return Ok(());
+        }
+        let change = |header: &mut EstateHeader| {
+            let mut actions = header.owed_actions();
+            actions.retain_mut(|entry| {
+                let following = &mut entry.owed.following;
+                let Ok(address) = following.resource.parse::<ResourceInstance>() else {
+                    return true;
+                };
+                let Some(member) = self.members.get(&address) else { return true };
+                let Some(recorded) = reading.state.instances.get(&address) else { return true };
+                if entry.holder == self.plan {
+                    return true;
+                }
+                let is_forgotten = member.action == ClaimedAction::Forget;
+                let leaves_alive = match following.call {
+                    FollowedCall::Create | FollowedCall::Update => false,
+                    FollowedCall::Delete { is_deposed: true, .. } => {
+                        is_forgotten && !recorded.deposed.is_empty()
+                    }
+                    FollowedCall::Delete { is_deposed: false, .. } => {
+                        (is_forgotten || member.moves_to.is_some()) && recorded.current.is_some()
+                    }
+                };
+                if let Some(target) = &member.moves_to {
+                    following.resource = target.to_string();
+                }
+                !leaves_alive
+            });
+            header.set_owed_actions(actions);
+        };
+        self.estate.change_header(Some(header.clone()), change).await?;
+        Ok(())
+    }
+
     /// Makes this transaction the holder of the owed actions that its plan invokes, and removes the
     /// `obsolete` ones. A dead holder is taken over, so that it cannot resume and invoke them too.
     /// Returns the plan's refusal if a holder is alive, or has started one of the actions.

@@ -48,7 +48,8 @@ pub(crate) struct UnansweredCreate<'a> {
     pub(super) planned: Option<&'a PlannedObject>,
     /// Whether the provider is configured by the plan that sent the create.
     pub(super) is_own: bool,
-    /// Whether the plan that is being applied has the same create.
+    /// Whether the plan that is being applied has the same create. For a revision, any create of
+    /// the instance counts.
     pub(super) is_planned: bool,
 }
 
@@ -90,9 +91,15 @@ impl Settling<'_> {
     /// Looks for the object of a create whose request cannot arrive any more, and decides what to
     /// do with it. The caller has checked that the provider does not look in another place.
     pub(super) async fn settle_create(&self, create: &UnansweredCreate<'_>) -> Decision {
-        // Whatever the next plan creates supersedes a revision that this create may have added.
+        // A revision that this create may have added is in effect until another supersedes it.
         if self.adds_revision() && !create.is_proven() {
-            return Decision::NotMade;
+            // A deposed object becomes current again, and a new plan may then keep it.
+            let restores_object = !create.is_own && create.claim.put_aside.is_some();
+            return if create.is_planned && !restores_object {
+                Decision::NotMade
+            } else {
+                Decision::Doubt(Vec::new(), Vec::new())
+            };
         }
         let is_sent_again =
             create.is_planned && !create.is_proven() && self.is_repeatable(create.claim);

@@ -55,7 +55,15 @@ pub(super) async fn after_deletions(
     walk: &Arc<PlanWalk>,
     resource: &ConfigResource,
 ) -> Result<(), Errors> {
-    for (address, entries) in &walk.options.owed.0 {
+    let owed = &walk.options.owed.0;
+    if owed.is_empty() {
+        return Ok(());
+    }
+    // The object may still exist, at the address that it moves to.
+    let targets: BTreeMap<&ResourceInstance, &ResourceInstance> =
+        walk.moves.instances.iter().map(|(target, source)| (source, target)).collect();
+    for (listed, entries) in owed {
+        let address = targets.get(listed).copied().unwrap_or(listed);
         if address.config() != *resource || !walk.plan_graph.targeting.includes(address) {
             continue;
         }
@@ -75,10 +83,10 @@ async fn after_deletion(
         return Ok(());
     };
     let is_due = match walk.outcome.planned(address) {
-        // That deletion has its own actions.
+        // That deletion has its own actions. Those of a deposed object wait for the next plan.
         Some(change) if change.action == Action::Delete || change.action.is_replace() => false,
         Some(change) => *is_deposed || change.before.is_null(),
-        None => true,
+        None => *is_deposed || !walk.outcome.has_object(address),
     };
     if !is_due {
         return Ok(());

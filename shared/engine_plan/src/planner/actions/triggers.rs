@@ -7,6 +7,8 @@ use crate::planner::PlanWalk;
 use engine_evaluate::evaluation::declared_action::{Caller, DeclaredAction, Errors, condition};
 use engine_evaluate::evaluation::{Reader, RepetitionData, evaluating};
 use engine_evaluate::graph::Walked;
+use engine_model::object::concealment::HiddenPaths;
+use engine_model::object::mark_for_display;
 use engine_model::plan::PlanMode;
 use engine_model::plan::actions::{Cause, TriggerEvent, Triggered};
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
@@ -14,6 +16,7 @@ use language::diagnostics::Diagnostic;
 use language::module::{ActionTrigger, TriggeredAction, TriggeredKey};
 use language::reference::{Subject, references_in};
 use std::sync::Arc;
+use values::Value;
 use values::address::{ConfigResource, InstanceKey, ResourceInstance};
 
 pub(in crate::planner) async fn visit(walk: Arc<PlanWalk>, resource: ConfigResource) -> Walked {
@@ -104,7 +107,8 @@ async fn triggered_by(
             continue;
         }
         for event in events {
-            let object = if event.is_destroy() { &change.before } else { &change.after };
+            let object =
+                if event.is_destroy() { deleted_object(change) } else { change.after.clone() };
             for (position, action) in trigger.actions.iter().enumerate() {
                 let caller = Some(Caller::new(object.clone()));
                 let call = Call { caller, ..call_of(walk, &change.address, data, action).await? };
@@ -126,6 +130,16 @@ async fn triggered_by(
         }
     }
     Ok(())
+}
+
+/// The object that a change deletes, with the copies of secrets that its diff hides concealed. The
+/// arguments of its actions are stored, except those with a mark.
+fn deleted_object(change: &ResourceInstanceChange) -> Value {
+    let shown = mark_for_display(&change.address.resource.ty, &change.before);
+    let marked = HiddenPaths::from_value(&change.before);
+    let mut copies = HiddenPaths::from_value(&shown).sensitive;
+    copies.retain(|path| !marked.hides(path));
+    HiddenPaths { sensitive: Vec::new(), concealed: copies }.mark(&change.before)
 }
 
 /// Whether a trigger's condition holds. `None` if only the apply can know.

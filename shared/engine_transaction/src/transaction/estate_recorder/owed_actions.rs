@@ -2,7 +2,7 @@
 
 use crate::estate::{Estate, EstateError, EstateHeader};
 use engine_model::environment::identifiers::{PlanId, RunId};
-use engine_model::plan::actions::{FollowingAction, OwedAction};
+use engine_model::plan::actions::{FollowedCall, FollowingAction, OwedAction};
 use engine_model::record_format::body::fields::ListedAction;
 use tokio::sync::Mutex;
 
@@ -21,11 +21,17 @@ impl OwedActionList {
         OwedActionList { estate, holder, run, header: Mutex::default() }
     }
 
-    /// Lists all actions after one call, in place of those that an earlier such call has left.
+    /// Lists all actions after one call, in place of those that an earlier such call has left for
+    /// the same object.
     pub(super) async fn replace(&self, actions: &[FollowingAction]) -> Result<(), EstateError> {
         let Some(first) = actions.first() else { return Ok(()) };
         self.change(|list| {
-            list.retain(|entry| !entry.owed.following.has_trigger_of(first));
+            list.retain(|entry| {
+                let following = &entry.owed.following;
+                let is_for_another_object = entry.holder != self.holder
+                    && matches!(following.call, FollowedCall::Delete { is_deposed: true, .. });
+                is_for_another_object || !following.has_trigger_of(first)
+            });
             list.extend(actions.iter().map(|action| self.entry(action)));
         })
         .await

@@ -55,7 +55,7 @@ fn times_invoked(estate: &Estate, name: &str) -> usize {
 }
 
 /// Kills the apply of a change at each point. After a resume or a new apply, each action must have
-/// run once for its object, unless the user was told that it is in doubt.
+/// run once for its object, unless the user was told that it is in doubt or follows one that is.
 fn assert_no_action_is_lost(before: Option<&str>, after: &str, mode: &[&str]) {
     let planned = Estate::new(&followed(before.unwrap_or(after)));
     let old = before.map(|_| {
@@ -91,7 +91,9 @@ fn assert_no_action_is_lost(before: Option<&str>, after: &str, mode: &[&str]) {
                             rest.split_once(')')
                                 .is_some_and(|(_, rest)| rest.starts_with(" was started"))
                         });
-                    let is_right = times == 1 || times == 0 && is_in_doubt;
+                    let is_dropped = printed.contains(&format!("before it invoked {address}"))
+                        && printed.contains("An action for that event is in doubt");
+                    let is_right = times == 1 || times == 0 && (is_in_doubt || is_dropped);
                     assert!(is_right, "{death:?}: {name} ran {times} times. {printed}");
                 }
             }
@@ -227,16 +229,8 @@ fn an_action_after_a_deletion_keeps_its_order_and_stores_no_secret() {
     planned.succeed(APPLY);
     let name = id(&planned);
     planned.succeed(&["plan", "-destroy", "-out=plan.bin"]);
-    let killed_after = |writes: usize| {
-        let estate = planned.copy();
-        let kill = [("PLUMB_TEST_KILL_AFTER_WRITE", &*writes.to_string())];
-        assert!(estate.run_with(&["apply", "plan.bin"], &kill).was_killed());
-        estate
-    };
-    let estate = (1..).map(killed_after).find(|estate| estate.names() == ["base"]).unwrap();
-    let record =
-        std::fs::read_to_string(estate.path().join(".plumb/records/default/estate.record"))
-            .unwrap();
+    let estate = killed_when(&planned, |estate| estate.names() == ["base"]);
+    let record = estate_record(&estate);
     assert!(record.contains(&name) && !record.contains("canary"), "{record}");
     let plan = estate.succeed(&["plan", "-destroy", "-out=plan.bin"]).flat();
     assert!(plan.contains("secret = (sensitive value)"), "{plan}");
@@ -251,4 +245,125 @@ fn a_failed_create_owes_nothing() {
     assert!(!estate.run(APPLY).status.success());
     estate.configure("resource \"terraform_data\" \"other\" {}\n");
     assert!(!estate.succeed(APPLY).flat().contains("owed"));
+}
+
+const AFTER_DESTROY: &str = "events = [after_destroy]\n actions = [action.test_act.act]";
+
+fn estate_record(estate: &Estate) -> String {
+    std::fs::read_to_string(estate.path().join(".plumb/records/default/estate.record")).unwrap()
+}
+
+/// A copy whose apply of `plan.bin` was killed at the first write after which `is_reached` holds.
+fn killed_when(planned: &Estate, is_reached: impl Fn(&Estate) -> bool) -> Estate {
+    let killed_after = |writes: usize| {
+        let estate = planned.copy();
+        let kill = [("PLUMB_TEST_KILL_AFTER_WRITE", &*writes.to_string())];
+        assert!(estate.run_with(&["apply", "plan.bin"], &kill).was_killed());
+        estate
+    };
+    (1..).map(killed_after).find(is_reached).unwrap()
+}
+
+fn lists_an_action(estate: &Estate) -> bool {
+    estate_record(estate).contains("action.test_act.act")
+}
+
+#[test]
+fn no_action_after_a_deletion_runs_for_an_object_that_is_kept() {
+    let configuration = triggered("", AFTER_DESTROY, "name = caller.id");
+    let planned = Estate::new(&configuration);
+    planned.succeed(APPLY);
+    planned.succeed(&["plan", "-destroy", "-out=plan.bin"]);
+    let killed = killed_when(&planned, lists_an_action);
+    assert_eq!(killed.names(), ["made"]);
+
+    let header: serde_json::Value = serde_json::from_str(&estate_record(&killed)).unwrap();
+    let holder = header["under_way"][0].as_str().unwrap().to_owned();
+    let renamed = configuration.replace("\"made\" {", "\"renamed\" {");
+    let counted = triggered("count = 1", AFTER_DESTROY, "name = caller.id");
+    let moved = renamed.clone() + "moved {\n from = test_thing.made\n to = test_thing.renamed\n}\n";
+    let none = triggered("count = 0", AFTER_DESTROY, "name = caller.id");
+    let ways: [(&str, &[&str]); 5] = [
+        (&moved, APPLY),
+        (&counted, APPLY),
+        (&counted, &["apply", "-auto-approve", "-refresh-only"]),
+        (&counted, &["state", "mv", "test_thing.made", "test_thing.made[0]"]),
+        (&none, &["state", "rm", "test_thing.made"]),
+    ];
+    for (configuration, command) in ways {
+        let estate = killed.copy();
+        estate.configure(configuration);
+        if command[0] == "state" {
+            estate.succeed(&["force-release", "-force", &holder]);
+        }
+        estate.succeed(command);
+        let printed = estate.succeed(APPLY).flat();
+        assert!(!printed.contains("owed"), "{command:?} {printed}");
+        assert_eq!(estate.names(), ["made"], "{command:?}");
+        assert_eq!(invocations(&estate), 0, "{command:?}");
+    }
+}
+
+#[test]
+fn a_copy_of_a_secret_in_the_deleted_object_is_not_stored() {
+    let configuration = triggered("", AFTER_DESTROY, "name = upper(caller.output)")
+        .replace("test_thing", "terraform_data")
+        .replace("name = \"made\"", "input = sensitive(\"canary\")");
+    let planned = Estate::new(&configuration);
+    planned.succeed(APPLY);
+    planned.succeed(&["plan", "-destroy", "-out=plan.bin"]);
+    let record = estate_record(&killed_when(&planned, lists_an_action));
+    assert!(!record.contains("CANARY"), "{record}");
+    planned.succeed(&["apply", "plan.bin"]);
+    assert_eq!(times_invoked(&planned, "CANARY"), 1);
+}
+
+#[test]
+fn an_action_is_not_invoked_after_one_that_is_in_doubt() {
+    let other = "resource \"terraform_data\" \"other\" {}\n";
+    let planned = Estate::new(&followed(""));
+    planned.succeed(&["plan", "-out=plan.bin"]);
+    let calls = planned.calls().iter().filter(|call| call.phase != "started").count();
+    let killed_after = |calls: usize| {
+        let estate = planned.copy();
+        let kill = [("TEST_PROVIDER_KILL_PARENT_AFTER", &*calls.to_string())];
+        assert!(estate.run_with(&["apply", "plan.bin"], &kill).was_killed());
+        estate
+    };
+    let estate = (calls + 1..).map(killed_after).find(|estate| invocations(estate) == 1).unwrap();
+    estate.configure(&(followed("") + other));
+    estate.succeed(&["apply", "-auto-approve", "-target=terraform_data.other"]);
+    let printed = estate.succeed(APPLY).flat();
+    assert!(printed.contains("before it invoked action.test_act.changed[1]"), "{printed}");
+    assert!(printed.contains("An action for that event is in doubt"), "{printed}");
+    assert!(!estate.succeed(APPLY).flat().contains("owed"));
+    assert_eq!(invocations(&estate), 1);
+}
+
+#[test]
+fn an_action_after_a_deletion_outlasts_another_replacement() {
+    let configuration = triggered("", AFTER_DESTROY, "name = caller.id")
+        .replace("lifecycle {", "lifecycle {\n create_before_destroy = true");
+    let planned = Estate::new(&configuration);
+    planned.succeed(APPLY);
+    let first = id(&planned);
+    planned.succeed(&["plan", "-replace=test_thing.made", "-out=plan.bin"]);
+    let estate =
+        killed_when(&planned, |estate| lists_an_action(estate) && estate.things().len() == 1);
+    let second = id(&estate);
+    let printed = estate.succeed(&["apply", "-auto-approve", "-replace=test_thing.made"]).flat();
+    assert!(printed.contains("An owed action is left to the next plan"), "{printed}");
+    estate.succeed(APPLY);
+    assert_eq!([times_invoked(&estate, &first), times_invoked(&estate, &second)], [1, 1]);
+    estate.assert_settled();
+}
+
+#[test]
+fn an_owed_action_follows_state_mv() {
+    let estate = adopted("");
+    estate.configure(&triggered("count = 1", AFTER_CREATE, "name = \"act\""));
+    estate.succeed(&["state", "mv", "test_thing.made", "test_thing.made[0]"]);
+    estate.succeed(APPLY);
+    assert_eq!(invocations(&estate), 1);
+    estate.assert_settled();
 }

@@ -470,33 +470,36 @@ fn only_applies_store_schemas_and_previews_never_write_the_index_of_clean_instan
 
 #[test]
 fn a_run_invokes_an_owed_action_although_nothing_changes() {
-    // The provider dies in the first action, so the second is never started.
-    let checkout = Checkout::with(
-        r#"
+    let configuration = r#"
 provider "test" {
   alias = "elsewhere"
   world = "ROOT/elsewhere"
 }
 action "test_act" "act" {
   provider = test.elsewhere
-  count    = 2
-  config {
-    name = "act ${count.index}"
-    die  = count.index == 0
-  }
+  config { name = "act" }
 }
 resource "terraform_data" "trigger" {
   lifecycle {
     action_trigger {
       events  = [after_create]
-      actions = [action.test_act.act[0], action.test_act.act[1]]
+      actions = [action.test_act.act]
     }
   }
 }
-"#,
-    );
-    let apply = checkout.plumb(&["-chdir=network", "apply", "-auto-approve"]).output().unwrap();
-    assert!(!apply.status.success(), "{apply:?}");
+"#;
+    let killed_after = |writes: usize| {
+        let checkout = Checkout::with(configuration);
+        let mut apply = checkout.plumb(&["-chdir=network", "apply", "-auto-approve"]);
+        let output = apply.env("PLUMB_TEST_KILL_AFTER_WRITE", writes.to_string()).output().unwrap();
+        assert!(!output.status.success(), "{output:?}");
+        checkout
+    };
+    let has_trigger = |checkout: &Checkout| {
+        let listed = checkout.plumb(&["-chdir=network", "state", "list"]).output().unwrap();
+        String::from_utf8_lossy(&listed.stdout).contains("terraform_data.trigger")
+    };
+    let checkout = (1..).map(killed_after).find(has_trigger).unwrap();
 
     let serving = checkout.serve();
     let run = checkout.submit_and_approve(&serving, "main");
@@ -504,6 +507,6 @@ resource "terraform_data" "trigger" {
     let calls = World::open(checkout.path().join("elsewhere")).unwrap().calls().unwrap();
     let finished =
         calls.into_iter().filter(|call| call.call == "invoke" && call.phase == "finished");
-    assert_eq!(Vec::from_iter(finished.filter_map(|call| call.object)), ["act 1"]);
+    assert_eq!(Vec::from_iter(finished.filter_map(|call| call.object)), ["act"]);
     checkout.succeed(checkout.plumb(&["-chdir=network", "plan", "-detailed-exitcode"]));
 }
