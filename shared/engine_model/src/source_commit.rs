@@ -75,18 +75,30 @@ impl SourceCommit {
     /// Whether this commit is certainly the later one. Times prove that only within one branch: a
     /// fix of an old release can be newer than the next release.
     pub fn is_known_to_follow(&self, other: &SourceCommit) -> bool {
-        let is_same_branch = self.branch.is_some() && self.branch == other.branch;
+        let is_same_branch =
+            self.branch.as_ref().zip(other.branch.as_ref()).is_some_and(|(own, theirs)| {
+                // A local commit may never be pushed, so it follows none of the host's.
+                own.name == theirs.name && (own.is_at_host || !theirs.is_at_host)
+            });
         self.order(other) == CommitOrder::Later && (is_same_branch || self.has_ancestor(other))
     }
 
     /// Whether this commit, which may be a pull request's, was made on top of `other`. If a shallow
     /// clone does not show that, a newer commit is taken to be.
     fn builds_on(&self, other: &SourceCommit) -> bool {
-        if self.hash == other.hash || self.has_ancestor(other) {
-            return true;
-        }
         let is_newer = self.time.zip(other.time).is_some_and(|(own, other)| own > other);
-        is_newer && !other.has_ancestor(self) && !self.shares_ancestor_with(other)
+        self.includes(other) || is_newer && !self.is_known_to_lack(other)
+    }
+
+    /// Whether `other` is certainly not in this commit's history.
+    fn is_known_to_lack(&self, other: &SourceCommit) -> bool {
+        let is_older = self.time.zip(other.time).is_some_and(|(own, other)| own < other);
+        !self.includes(other)
+            && (is_older || other.has_ancestor(self) || self.shares_ancestor_with(other))
+    }
+
+    fn includes(&self, other: &SourceCommit) -> bool {
+        self.hash == other.hash || self.has_ancestor(other)
     }
 
     /// Whether this commit, which a job has checked out, can be the merge of the planned one into
@@ -156,6 +168,14 @@ impl<'a> JobCommits<'a> {
         } else {
             (self.planned, other.planned)
         }
+    }
+
+    /// Whether this is a pull request's plan that was made without a commit which was merged before
+    /// it. A pull request on top of another has that one's changes without its merge.
+    pub fn lacks_earlier_merge(self, other: JobCommits<'_>) -> bool {
+        self.merged.is_some_and(|merged| merged.is_known_to_follow(other.on_branch()))
+            && self.planned.is_known_to_lack(other.on_branch())
+            && !self.planned.includes(other.planned)
     }
 
     /// The order of this apply relative to `other`. The plans of two pull requests have the order

@@ -167,6 +167,50 @@ fn a_confirmed_rollback_applies() {
 fn an_old_commit_can_destroy_and_create_everything() {
     let (checkout, _) = behind_the_estate();
     checkout.succeed("destroy -auto-approve");
+    let other = "resource \"terraform_data\" \"other\" {}\n";
+    checkout.scene.write("main.tf", [BASE, other].concat().as_bytes());
+    checkout.succeed("apply -auto-approve -target=terraform_data.base");
+    checkout.succeed("apply -auto-approve");
+}
+
+#[test]
+fn a_failed_destroy_does_not_clear_the_way() {
+    let stubborn = "resource \"terraform_data\" \"database\" {\n\
+        provisioner \"local-exec\" {\n when = destroy\n command = \"false\"\n}\n}\n";
+    let checkout = Checkout::new(BASE);
+    let later = checkout.commit(&[BASE, stubborn].concat());
+    checkout.succeed("apply -auto-approve");
+    assert_eq!(checkout.run("destroy -auto-approve").code, 1);
+    checkout.git(&["checkout", "-q", "HEAD~"]);
+    checkout.run("apply -auto-approve").assert_refused(&format!("later commit {later}"));
+}
+
+#[test]
+fn a_laptop_that_is_behind_a_job_does_not_undo_it() {
+    let checkout = Checkout::new(BASE);
+    checkout.scene.write("main.tf", [BASE, DATABASE].concat().as_bytes());
+    let job = [
+        ("PATH", "/nowhere"),
+        ("CI_COMMIT_SHA", "2222222"),
+        ("CI_COMMIT_BRANCH", "main"),
+        ("CI_COMMIT_TIMESTAMP", "2026-01-02T00:00:00Z"),
+    ];
+    assert_eq!(checkout.scene.run_with(&["apply", "-auto-approve"], &job, "").code, 0);
+    checkout.git(&["checkout", "-q", "main.tf"]);
+    checkout.run("apply -auto-approve").assert_refused("later commit 2222222");
+}
+
+#[test]
+fn the_empty_plan_of_an_independent_pull_request_makes_no_rollback() {
+    let checkout = Checkout::new(BASE);
+    checkout.git(&["switch", "-qc", "docs"]);
+    checkout.commit(BASE);
+    checkout.succeed("plan -out=docs.plan");
+    checkout.git(&["switch", "-q", "main"]);
+    checkout.commit(&[BASE, DATABASE].concat());
+    checkout.git(&["merge", "-q", "--no-ff", "--no-edit", "docs"]);
+    checkout.succeed("apply docs.plan");
+    checkout.git(&["reset", "-q", "--hard", "HEAD~"]);
     checkout.succeed("apply -auto-approve");
 }
 

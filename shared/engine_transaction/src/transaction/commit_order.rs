@@ -6,6 +6,7 @@
 
 use super::others::Others;
 use super::rivals::{Rival, Rivals, commits_of};
+use super::rollbacks::has_objects;
 use super::{Settler, Transaction, TransactionError};
 use crate::estate::{EstateHeader, EstateReading};
 use engine_model::environment::identifiers::PlanId;
@@ -39,7 +40,7 @@ impl AppliedCommit {
         let scope = match plan.mode {
             PlanMode::RefreshOnly => return None,
             _ if reverts_drift => return None,
-            _ if plan.is_partial() => ApplyScope::Part,
+            _ if plan.is_partial() && has_objects(&plan.previous) => ApplyScope::Part,
             PlanMode::Normal => ApplyScope::Whole,
             PlanMode::Destroy => ApplyScope::Destroy,
         };

@@ -5,6 +5,8 @@ use engine_model::plan::PlanMode;
 use engine_model::record_format::body::fields::{ApplyScope, CommitApply};
 use engine_model::saved_plan::{SavedPlan, UndoneCommit};
 use engine_model::source_commit::{CommitOrder, JobCommits, SourceCommit};
+use engine_model::state::State;
+use values::address::ResourceMode;
 
 /// How a plan with changes relates to the commits that are in effect in the estate.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -47,8 +49,13 @@ pub(super) fn direction<'a>(
             continue;
         }
         let seen = apply.ended.map_or(0, |ended| apply.planned_at.unwrap_or(ended));
-        if apply.scope == ApplyScope::Destroy && apply.ended.is_some() {
+        // A destroy may have failed.
+        if apply.scope == ApplyScope::Destroy && !has_objects(&plan.plan.previous) {
             replaced_up_to = replaced_up_to.max(seen);
+            continue;
+        }
+        // An empty plan says nothing about the commits that it was made without.
+        if !apply.has_changes && apply.commits().order(own) == CommitOrder::Sibling {
             continue;
         }
         let (theirs, ours) = apply.commits().paired_with(own);
@@ -57,7 +64,9 @@ pub(super) fn direction<'a>(
             run: apply.run.clone(),
             principal: apply.principal.clone(),
         };
-        if theirs.is_known_to_follow(ours) {
+        if theirs.is_known_to_follow(ours)
+            || apply.has_changes && own.lacks_earlier_merge(apply.commits())
+        {
             return Direction::Rollback(undone);
         }
         let order = theirs.order(ours);
@@ -79,4 +88,8 @@ pub(super) fn direction<'a>(
         }
     }
     unknown.map_or(Direction::Forward, Direction::Unknown)
+}
+
+pub(super) fn has_objects(state: &State) -> bool {
+    state.instances.keys().any(|address| address.resource.mode == ResourceMode::Managed)
 }

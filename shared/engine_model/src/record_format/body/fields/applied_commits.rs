@@ -43,7 +43,7 @@ pub struct CommitApply {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ApplyScope {
-    /// The estate is as the plan's commit describes it.
+    /// Nothing: all objects are as the plan's commit describes them.
     #[default]
     Whole,
     /// The plan has targets, or defers changes.

@@ -136,7 +136,7 @@ impl Story {
         let mut open = Vec::new();
         let mut waiting = Vec::new();
         while story.changes.len() < count || !open.is_empty() || !waiting.is_empty() {
-            match dice.below(5) {
+            match dice.below(6) {
                 0 | 1 if story.changes.len() < count => {
                     let change = story.open(&open, dice);
                     if workflow == Workflow::Push { &mut waiting } else { &mut open }.push(change);
@@ -149,6 +149,8 @@ impl Story {
                 4 if !waiting.is_empty() => {
                     story.steps.push(Step::Apply(waiting.remove(dice.below(waiting.len()))));
                 }
+                // A job that is run again has the commit of its first run.
+                5 if !open.is_empty() => story.steps.push(Step::Plan(*dice.pick(&open).unwrap())),
                 _ => {}
             }
         }
@@ -312,6 +314,7 @@ impl Run<'_> {
         } else {
             let wrong = &differences(&trees[merged], &after) - &carried;
             require(own.is_disjoint(&wrong), Fault::LostChange, change)?;
+            require(names.is_disjoint(&wrong), Fault::UndoesLaterCommit, change)?;
         }
         self.successes.push(Success { change, names });
         Ok(())
@@ -335,8 +338,14 @@ impl Run<'_> {
         if has_conflict || is_outdated {
             return Ok(());
         }
-        let mut undone = Vec::from_iter(earlier.iter().map(|other| story.merged(other.change)));
-        undone.retain(|commit| *commit > story.merged(change) && !plan.names.is_empty());
+        let mut undone = Vec::new();
+        for other in earlier {
+            let is_later = story.merged(other.change) > story.merged(change);
+            let is_lacking = !story.contains(change, other.change) && !other.names.is_empty();
+            if (is_later || is_lacking) && !plan.names.is_empty() {
+                undone.push(story.merged(other.change));
+            }
+        }
         require(!undone.is_empty(), Fault::NeedlessRefusal, format!("{change}: {refusals:?}"))?;
         let text = String::from_iter(refusals.iter().map(ToString::to_string));
         let is_named =
