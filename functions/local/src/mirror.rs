@@ -216,8 +216,11 @@ async fn update(session: &Session, occasion: Occasion) -> Result<(), Failure> {
     }
     let facts = CommandFacts::new(session, &resolution);
     let mirror = Mirror::new(facts.lookup(), &terraform, &estate, target);
-    let warning = mirror.follow_settings(&header).await.map_err(unreachable)?;
-    session.reporter.report(notice.into_iter().chain(warning));
+    // A declined or refused apply may be of a branch whose settings are never merged.
+    if occasion == Occasion::Success || notice.is_some() {
+        let warning = mirror.follow_settings(&header).await.map_err(unreachable)?;
+        session.reporter.report(notice.into_iter().chain(warning));
+    }
 
     let lock_wait = match occasion {
         Occasion::Plan => Duration::ZERO,

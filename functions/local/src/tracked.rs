@@ -32,7 +32,12 @@ fn clone_around(path: &Path) -> Option<PathBuf> {
 
 fn is_in_index(path: &Path) -> Option<bool> {
     let top = clone_around(path)?;
-    let index = std::fs::read(top.join(".git/index")).ok()?;
+    // In a worktree or a submodule, `.git` is a file that names the folder.
+    let folder = match std::fs::read_to_string(top.join(".git")) {
+        Ok(link) => top.join(link.strip_prefix("gitdir:")?.trim()),
+        Err(_) => top.join(".git"),
+    };
+    let index = std::fs::read(folder.join("index")).ok()?;
     let name = path.strip_prefix(&top).ok()?.as_os_str().as_bytes();
     // An entry ends with the length of its path, the path and a zero.
     let entry = [&[u8::try_from(name.len() % 256).ok()?], name, &[0]].concat();

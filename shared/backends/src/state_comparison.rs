@@ -29,6 +29,11 @@ fn digest_of(fingerprint: &str) -> &str {
     fingerprint.split_once(':').map_or(fingerprint, |(_, digest)| digest)
 }
 
+fn serial_of(fingerprint: &str) -> u64 {
+    let serial = fingerprint.split_once(':').and_then(|(serial, _)| serial.parse().ok());
+    serial.unwrap_or(u64::MAX)
+}
+
 /// Whether the file is a state with the lineage of the records.
 pub(crate) fn has_lineage_of(header: &EstateHeader, file: &[u8]) -> bool {
     parse::<StateVersion>(file).is_some_and(|version| *version.lineage == *header.lineage.0)
@@ -69,12 +74,15 @@ pub(crate) async fn compare(
     }
     let Some(fingerprint) = fingerprint(file) else { return Ok(Comparison::Changed { serial }) };
     let is_known = |header: &EstateHeader| {
-        let kinds = [KnownState::Superseded, KnownState::Mirrored];
-        let mut known_fingerprints = kinds.into_iter().flat_map(|kind| header.known_states(kind));
-        known_fingerprints.any(|known_fingerprint| {
-            known_fingerprint == fingerprint
-                || is_copy && digest_of(known_fingerprint) == digest_of(&fingerprint)
-        })
+        let mut known = header.known_states(KnownState::Superseded);
+        known.extend(header.known_states(KnownState::Mirrored));
+        if !is_copy {
+            // Terraform's apply of a mirror raises the serial even if it changes nothing.
+            let earlier = known.iter().map(|known| serial_of(known)).filter(|own| *own <= serial);
+            let version = if header.mirrors_state() { earlier.max() } else { Some(serial) };
+            known.retain(|known| Some(serial_of(known)) == version);
+        }
+        known.iter().any(|known| digest_of(known) == digest_of(&fingerprint))
     };
     // Another run may have written the mirror since `header` was read.
     if is_known(header) || estate.read_header().await?.as_ref().is_some_and(is_known) {

@@ -8,6 +8,7 @@ use crate::locked_mirror::{BackendMirror, LockedMirror};
 use crate::other_workspaces::OtherWorkspaces;
 use crate::pointer::Pointer;
 use crate::state_check::{Caveat, check};
+use crate::state_comparison::{Comparison, compare};
 use crate::state_comparison::{
     has_lineage_of, is_outdated_mirror, is_superseded, require_own_pointer,
 };
@@ -408,9 +409,14 @@ impl TerraformState {
         let Some(header) = estate.read_header().await?.filter(EstateHeader::has_history) else {
             return Ok(());
         };
-        let file = self.read().await.ok().and_then(|state| state.file);
-        if let Some(fingerprint) = file.and_then(|file| fingerprint(&file)) {
-            estate.note_states(header, KnownState::Superseded, &[fingerprint]).await?;
+        let Some(file) = self.read().await.ok().and_then(|state| state.file) else { return Ok(()) };
+        let Some(fingerprint) = fingerprint(&file) else { return Ok(()) };
+        let has_own_changes = header.mirrors_state()
+            && matches!(compare(estate, &header, &file).await?, Comparison::Changed { .. });
+        estate.note_states(header, KnownState::Superseded, &[fingerprint]).await?;
+        // An update of the mirror would erase the objects that are still to be imported.
+        if has_own_changes {
+            estate.choose_mirror(false).await?;
         }
         Ok(())
     }

@@ -53,6 +53,58 @@ fn the_choice_of_the_migration_holds_in_every_checkout() {
 }
 
 #[test]
+fn a_declined_apply_does_not_turn_the_mirror_off() {
+    let team = Team::s3("default", "");
+    let main = migrated(&team);
+    let branch = team.checkout(&with_setting("'off'"));
+    assert_ne!(branch.run_with(&["apply", "-var=v=9"], &[], "no\n").code, 0);
+    apply(&main, "1");
+    assert_eq!(mirrored_output(&team), "1");
+}
+
+#[test]
+fn a_state_keeps_terraforms_changes_until_it_is_migrated_again() {
+    let team = Team::s3("default", "");
+    let scene = migrated(&team);
+    let mut changed = team.state();
+    changed["serial"] = 50.into();
+    changed["resources"] = json!([]);
+    changed["outputs"]["o"]["value"] = "by Terraform".into();
+    team.put(&changed);
+    scene.run(&["plan"]).assert_refused("init -keep-records");
+    scene.succeed(&["init", "-keep-records"]);
+    apply(&scene, "1");
+    assert_eq!(mirrored_output(&team), "by Terraform");
+    scene.succeed(&["migrate"]);
+    assert_eq!(mirrored_output(&team), "1");
+}
+
+#[test]
+fn an_empty_apply_by_terraform_stops_nothing_while_the_mirror_is_behind() {
+    let team = Team::s3("default", "");
+    let scene = migrated(&team);
+    for value in ["1", "2"] {
+        deny_writes_of_state(&team);
+        let flag = format!("-var=v={value}");
+        scene.run(&["apply", "-auto-approve", &flag]).assert_refused("s3:PutObject");
+        team.bucket().pass_all();
+        let mut rewritten = team.state();
+        rewritten["serial"] = (rewritten["serial"].as_u64().unwrap() + 1).into();
+        rewritten["resources"].as_array_mut().unwrap().retain(|found| found["mode"] == "managed");
+        team.put(&rewritten);
+        apply(&scene, value);
+        assert_eq!(mirrored_output(&team), value);
+    }
+
+    // Terraform goes back to a content that the mirror once had.
+    let mut reverted = team.state();
+    reverted["serial"] = (reverted["serial"].as_u64().unwrap() + 1).into();
+    reverted["outputs"]["o"]["value"] = "1".into();
+    team.put(&reverted);
+    scene.run(&["plan"]).assert_refused("init -keep-records");
+}
+
+#[test]
 fn readers_learn_that_a_mirror_was_turned_off() {
     let team = Team::s3("default", "");
     let store = "[store.dir]\n[estates.net]\ndirectory = '.'\n";
@@ -209,6 +261,16 @@ fn a_file_gets_no_secret_once_git_tracks_it() {
     git(&scene, &["rm", "--cached", "terraform.tfstate"]);
     scene.succeed(&["migrate", "-back"]);
     assert!(is_in_file(&scene, "second secret"));
+}
+
+#[test]
+fn a_worktree_is_guarded_without_git() {
+    let scene = repository(&[("main.tf", OUTPUT), ("terraform.tfstate", &local_state())]);
+    git(&scene, &["worktree", "add", "tree"]);
+    scene.succeed(&["-chdir=tree", "migrate"]);
+    let back =
+        scene.run_with(&["-chdir=tree", "migrate", "-back"], &[("PATH", "/nonexistent")], "");
+    back.assert_refused("Git tracks tree/terraform.tfstate");
 }
 
 #[test]

@@ -525,6 +525,19 @@ fn records_inherit_a_key_that_no_setting_names() {
 }
 
 #[test]
+fn an_unreadable_default_key_moves_no_record_to_the_states_key() {
+    let team = Team::s3("default", ENCRYPTED);
+    set_default_key(team.bucket(), NEW_KEY);
+    let scene = team.checkout(&store_table(&team, ""));
+    scene.succeed(&["migrate"]);
+    apply(&scene, "1");
+    team.bucket().intercept(|request| request.query.contains("encryption").then(explicit_deny));
+    team.bucket().take_received();
+    apply(&scene, "2");
+    assert_eq!(requested_keys(team.bucket()), only(None));
+}
+
+#[test]
 fn an_inherited_key_follows_the_state() {
     let team = Team::s3("default", ENCRYPTED);
     let scene = with_new_key(&team, &store_table(&team, ""));

@@ -190,7 +190,7 @@ pub enum StateSourceError {
          create objects twice or undo those changes.\n\nIf the state was migrated and only \
          Terraform has applied since, run `terraform state pull > FILE` and `{PLUMB} state push \
          -force FILE`. If both tools have applied, run `{PLUMB} init -keep-records` to continue \
-         with the records, then import what they lack"
+         with the records, import what they lack, and run `{PLUMB} migrate` to make the state their mirror"
     )]
     Diverged {
         place: String,

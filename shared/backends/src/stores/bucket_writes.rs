@@ -46,13 +46,20 @@ impl WriteSettings {
     }
 }
 
+/// What a bucket holds of an estate.
+pub(super) enum BucketContent {
+    /// Its records, and so the header with this key.
+    Records(Key),
+    /// Only its artifacts. They inherit a key like the records, if those are in a bucket too.
+    Artifacts(Option<Arc<BucketWrites>>),
+}
+
 /// The options of one estate's writes to one bucket.
 pub(super) struct BucketWrites {
     settings: WriteSettings,
     /// For reading only, because its writes would have no options.
     bucket: S3Connection,
-    /// The estate's header, unless the bucket holds only artifacts.
-    header_key: Option<Key>,
+    content: BucketContent,
     stored: Mutex<Option<StoredWrites>>,
     state_key: Arc<OnceLock<String>>,
 }
@@ -62,10 +69,10 @@ impl BucketWrites {
     pub(super) fn new(
         settings: WriteSettings,
         bucket: S3Connection,
-        header_key: Option<Key>,
+        content: BucketContent,
         state_key: Arc<OnceLock<String>>,
     ) -> Arc<BucketWrites> {
-        Arc::new(BucketWrites { settings, bucket, header_key, stored: Mutex::default(), state_key })
+        Arc::new(BucketWrites { settings, bucket, content, stored: Mutex::default(), state_key })
     }
 
     async fn choose(&self) -> Result<(WriteOptions, RecordsKey), StoreError> {
@@ -102,16 +109,27 @@ impl BucketWrites {
 
     /// The key if the settings name none.
     async fn kept_key(&self, options: &WriteOptions) -> Result<RecordsKey, StoreError> {
-        let inherited = match self.stored().await?.key {
-            key @ RecordsKey::Set(_) => return Ok(key),
-            RecordsKey::Inherited(key) => Some(key),
-            RecordsKey::None => None,
+        let stored = self.stored().await?;
+        let inherited = match (stored.key, &self.content) {
+            (key @ RecordsKey::Set(_), _) => return Ok(key),
+            (RecordsKey::Inherited(key), _) => Some(key),
+            (RecordsKey::None, BucketContent::Artifacts(Some(records))) => {
+                match records.stored().await?.key {
+                    RecordsKey::Inherited(key) => Some(key),
+                    RecordsKey::Set(_) | RecordsKey::None => None,
+                }
+            }
+            (RecordsKey::None, _) => None,
         };
         let Some(key) = self.state_key.get().cloned().or(inherited) else {
             return Ok(RecordsKey::None);
         };
         let gets_own_key = options.encryption == Encryption::BucketDefault
-            && matches!(self.bucket.default_key().await, DefaultKey::Kms(_));
+            && match self.bucket.default_key().await {
+                DefaultKey::Kms(_) => true,
+                DefaultKey::None => false,
+                DefaultKey::Unknown => stored.had_default_key,
+            };
         Ok(if gets_own_key { RecordsKey::None } else { RecordsKey::Inherited(key) })
     }
 
@@ -140,7 +158,7 @@ impl BucketWrites {
     }
 
     async fn read_header(&self) -> Result<StoredWrites, StoreError> {
-        let Some(key) = &self.header_key else { return Ok(StoredWrites::NEW) };
+        let BucketContent::Records(key) = &self.content else { return Ok(StoredWrites::NEW) };
         let Some(record) = S3Store::new(self.bucket.clone())?.get(key).await? else {
             return Ok(StoredWrites::NEW);
         };

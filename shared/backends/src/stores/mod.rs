@@ -9,7 +9,7 @@ pub(crate) use whole_store::{WholeStore, name_of_folder};
 
 use crate::StoreEnvironment;
 use crate::terraform::{NEXT_TO_STATE, S3Backend};
-use bucket_writes::{BucketWrites, RecordsWriter, TaggedContract, WriteSettings};
+use bucket_writes::{BucketContent, BucketWrites, RecordsWriter, TaggedContract, WriteSettings};
 use engine_model::record_format::key::{EstateKeys, EstateName};
 use engine_transaction::estate::{Journals, ObjectWriter};
 use futures::future::BoxFuture;
@@ -135,8 +135,12 @@ impl Stores {
         };
         let header_key = EstateKeys::new("", &estate)?.estate()?;
         let state_key = Arc::<OnceLock<String>>::default();
-        let writes =
-            BucketWrites::new(settings, records.clone(), Some(header_key), state_key.clone());
+        let writes = BucketWrites::new(
+            settings,
+            records.clone(),
+            BucketContent::Records(header_key),
+            state_key.clone(),
+        );
         // Each state and workspace has prefixes of its own, so lifecycle rules select by tag.
         let records = records.with_write_options(writes.clone()).tagging_as(ObjectKind::Record);
         let artifacts =
@@ -188,14 +192,10 @@ impl Stores {
                 }
                 StoreTable::S3(table) => {
                     let connection = connect(table, RECORDS, environment).await?;
-                    let header_key = Some(EstateKeys::new("", estate)?.estate()?);
+                    let content = BucketContent::Records(EstateKeys::new("", estate)?.estate()?);
                     let settings = WriteSettings::from_table(table);
-                    let writes = BucketWrites::new(
-                        settings,
-                        connection.clone(),
-                        header_key,
-                        state_key.clone(),
-                    );
+                    let writes =
+                        BucketWrites::new(settings, connection.clone(), content, state_key.clone());
                     let connection = connection.with_write_options(writes.clone());
                     writes_of_records = Some(writes.clone());
                     waived.extend(&table.allow_insecure);
@@ -232,9 +232,15 @@ impl Stores {
                     let connection = connect(table, ARTIFACTS, environment).await?;
                     let writes = match writes_of_records {
                         Some(writes) if project.artifacts.is_none() => writes,
-                        _ => {
+                        records => {
                             let settings = WriteSettings::from_table(table);
-                            BucketWrites::new(settings, connection.clone(), None, state_key.clone())
+                            let content = BucketContent::Artifacts(records);
+                            BucketWrites::new(
+                                settings,
+                                connection.clone(),
+                                content,
+                                state_key.clone(),
+                            )
                         }
                     };
                     let connection = connection.with_write_options(writes);

@@ -5,7 +5,7 @@ mod upgrade;
 use async_trait::async_trait;
 use engine_model::record_format::body::UnknownFields;
 use engine_model::record_format::body::fields::{
-    RECORDS_KEY, RecordsKey, UNTAGGED_WRITES, WRITES_LIKE_STATE,
+    DEFAULT_KEY, RECORDS_KEY, RecordsKey, UNTAGGED_WRITES, WRITES_LIKE_STATE,
 };
 use records::{Encryption, Key, Record, StoreError};
 
@@ -16,12 +16,18 @@ pub struct StoredWrites {
     /// Whether a store next to a state has that state's encryption and ACL.
     pub is_like_state: bool,
     pub has_untagged_objects: bool,
+    /// Whether the bucket had a default KMS key when that was last read.
+    pub had_default_key: bool,
 }
 
 impl StoredWrites {
     /// The facts of an estate without a header.
-    pub const NEW: StoredWrites =
-        StoredWrites { key: RecordsKey::None, is_like_state: true, has_untagged_objects: false };
+    pub const NEW: StoredWrites = StoredWrites {
+        key: RecordsKey::None,
+        is_like_state: true,
+        has_untagged_objects: false,
+        had_default_key: false,
+    };
 
     pub fn from_fields(fields: &UnknownFields) -> StoredWrites {
         let is_like_state = WRITES_LIKE_STATE.read(fields) == Some(true);
@@ -29,6 +35,7 @@ impl StoredWrites {
             key: RECORDS_KEY.read(fields).unwrap_or_else(|| upgrade::key_in_use(fields)),
             is_like_state,
             has_untagged_objects: UNTAGGED_WRITES.read(fields) == Some(true) || !is_like_state,
+            had_default_key: DEFAULT_KEY.read(fields).is_some(),
         }
     }
 }

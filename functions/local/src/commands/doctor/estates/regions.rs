@@ -49,14 +49,12 @@ pub(super) fn check(
     }
 }
 
-/// The AWS provider configurations of the resources that have no `region` of their own.
+/// The AWS provider configurations that resources use. One needs a region even if they set theirs.
 fn used_providers(configuration: &Configuration) -> BTreeSet<ProviderConfigAddress> {
     let mut used = BTreeSet::new();
     for node in configuration.modules() {
-        for (resource, block) in &node.module.resources {
-            if block.config.attribute("region").is_none() {
-                used.extend(configuration.provider_for(&resource.in_module(&node.path)));
-            }
+        for resource in node.module.resources.keys() {
+            used.extend(configuration.provider_for(&resource.in_module(&node.path)));
         }
     }
     used.retain(|address| AWS_PROVIDERS.contains(&&*address.provider.ty));
