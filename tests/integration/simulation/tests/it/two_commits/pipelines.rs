@@ -314,7 +314,12 @@ impl Run<'_> {
         } else {
             let wrong = &differences(&trees[merged], &after) - &carried;
             require(own.is_disjoint(&wrong), Fault::LostChange, change)?;
-            require(names.is_disjoint(&wrong), Fault::UndoesLaterCommit, change)?;
+            let broken = &names & &wrong;
+            for other in &self.successes {
+                let is_undone = !self.story.contains(change, other.change)
+                    && !broken.is_disjoint(&self.story.changes[other.change].names);
+                require(!is_undone, Fault::UndoesLaterCommit, change)?;
+            }
         }
         self.successes.push(Success { change, names });
         Ok(())
