@@ -490,6 +490,11 @@ Resources:
             Status: Enabled
             Prefix: runs/~commits/
             ExpirationInDays: 14
+          - Id: InboxOfBoard
+            Status: Enabled
+            Prefix: runs/~board/inbox/
+            ExpirationInDays: 1
+            NoncurrentVersionExpiration: {NoncurrentDays: 1}
           - Id: UnsentMessages
             Status: Enabled
             Prefix: runs/~outbox/
@@ -888,6 +893,7 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/recent/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~journal/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~board/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/estates/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/branches/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/pulls/*"}
@@ -1018,6 +1024,7 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~commits/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~parts/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~board/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/estates/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/paths/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/edits/*"}
@@ -1038,6 +1045,7 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~commits/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~parts/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~board/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/estates/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/paths/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/edits/*"}
@@ -3182,6 +3190,7 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~rendered/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~journal/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~board/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/estates/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/paths/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/branches/*"}

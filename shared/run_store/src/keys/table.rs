@@ -161,6 +161,21 @@ table! {
         fn journal(estate: &Estate, month: &dyn Display) -> Key = "~journal/{estate}/{month}.json";
     }
 
+    // No function that runs providers may use these keys, because the board admits every apply.
+    "runs/~board/*" read [fetch] write [api fetch report] {
+        fn board() -> Key = "~board/board.gz";
+        /// Exists once the deployment has had a board.
+        fn board_marker() -> Key = "~board/converted.json";
+    }
+    "runs/~board/inbox/*" {
+        expiry = rule("InboxOfBoard").days(1).old_version_days(1);
+        fn board_inboxes() -> String = "~board/inbox/";
+        fn posted_news(inbox: &dyn Display) -> String = "~board/inbox/{inbox}/news/";
+        fn posted_news_of(inbox: &dyn Display, ticket: &dyn Display) -> Key = "~board/inbox/{inbox}/news/{ticket}";
+        /// The turn to move the inbox's news into one version of the board.
+        fn board_turn(inbox: &dyn Display, write: &str, number: &dyn Display) -> Key = "~board/inbox/{inbox}/turns/{write}-{number}";
+    }
+
     // No function that runs providers may write below ~ledger, because approvals depend on these
     // records.
     "runs/~ledger/estates/*" read [fetch] write [api fetch report] {

@@ -1,6 +1,7 @@
 //! Alarms, logs and retention.
 
 use super::stack::{Stack, arn};
+use run_store::keys;
 use serde_json::{Value, json};
 
 #[test]
@@ -86,6 +87,25 @@ fn the_bucket_and_the_keys_outlive_the_stack_but_not_a_failed_first_create() {
     for name in ["Bucket", "DataKey", "PlanKey"] {
         assert_eq!(stack.resources[name]["DeletionPolicy"], "RetainExceptOnCreate", "{name}");
         assert_eq!(stack.resources[name]["UpdateReplacePolicy"], "Retain", "{name}");
+    }
+}
+
+#[test]
+fn the_inbox_expires_after_a_day_and_the_board_only_after_a_year() {
+    let stack = Stack::with(&[]);
+    let rules = &stack.resources["Bucket"]["Properties"]["LifecycleConfiguration"]["Rules"];
+    let expected = [
+        (keys::posted_news_of(&1, &"2-0f"), 1),
+        (keys::board_turn(&1, "0f", &0), 1),
+        (keys::board(), 365),
+        (keys::board_marker(), 365),
+    ];
+    for (key, days) in expected {
+        let key = format!("runs/{}", key.unwrap());
+        let rules = rules.as_array().unwrap().iter();
+        let matching = rules.filter(|rule| key.starts_with(rule["Prefix"].as_str().unwrap()));
+        let shortest = matching.filter_map(|rule| rule["ExpirationInDays"].as_u64()).min();
+        assert_eq!(shortest, Some(days), "{key}");
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::stack::{AccountPolicy, Stack, arn, matches, object, strings};
 use super::{functions, workers};
+use run_store::keys;
 use std::collections::BTreeSet;
 
 const SECURITY: &str = include_str!("../../../../../docs/internals/security.md");
@@ -231,6 +232,30 @@ fn no_function_can_get_its_own_plan_applied() {
     assert_eq!(writers("settings/deployment.toml"), "");
     for row in table("| Key | Contents | Read by | Written by |") {
         assert_eq!(row[3].contains("preview"), row[0] == "artifacts/~previews/DIGEST", "{row:?}");
+    }
+}
+
+/// The patterns of other rows, such as `runs/*/state`, also reach into the board's folder.
+#[test]
+fn only_the_trusted_functions_can_read_or_write_a_key_of_the_board() {
+    let stack = Stack::protecting("network", 1);
+    let keys = [
+        keys::board(),
+        keys::board_marker(),
+        keys::posted_news_of(&1, &"2-0f"),
+        keys::board_turn(&1, "0f", &0),
+    ];
+    for key in keys {
+        let resource = object(&format!("runs/{}", key.unwrap()));
+        for account in POLICIES {
+            for action in ["s3:GetObject", "s3:PutObject"] {
+                let allowed = allowed_functions(&stack, account, action, &resource);
+                assert_eq!(allowed, "api fetch report", "{action} on {resource}, {account:?}");
+                for role in workers().map(|worker| format!("Protected{worker}")) {
+                    assert!(!stack.allows(&role, account, action, &resource), "{role}, {resource}");
+                }
+            }
+        }
     }
 }
 
