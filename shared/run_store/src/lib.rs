@@ -6,6 +6,7 @@
 pub mod announced;
 pub mod approval;
 pub mod artifact;
+pub mod board;
 pub mod cache;
 pub mod catalog;
 pub mod document;

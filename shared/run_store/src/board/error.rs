@@ -1,0 +1,35 @@
+//! Why the board cannot be read or changed.
+
+use records::StoreError;
+
+/// Nothing may be applied after one of these, because only the board admits an apply.
+#[derive(Debug, thiserror::Error)]
+pub enum BoardError {
+    /// The store failed. News may still reach the board, and can be submitted again.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// Other writers came first for too long. The same holds as for a failure of the store.
+    #[error("cannot update the order of runs because of concurrent updates; try again")]
+    Contended,
+    /// The deployment has never had a board, so the caller must create one.
+    #[error("the deployment has no board yet; its next run creates one")]
+    NotCreated,
+    /// The deployment has had a board, which is gone.
+    #[error("the board in {location} is missing, so no apply starts; restore an earlier version")]
+    Missing { location: String },
+    #[error(
+        "the board in {location} is damaged ({problem}), so no apply starts; restore an earlier \
+         version"
+    )]
+    Damaged { location: String, problem: String },
+    #[error(
+        "the board in {location} has format {format}, so no apply starts; deploy the release that \
+         wrote it, or a newer one"
+    )]
+    UnknownFormat { location: String, format: u32 },
+    /// What was given to restore is no version of the board.
+    #[error("cannot restore this version of the board: {problem}; choose another version")]
+    NotRestorable { problem: String },
+    #[error("cannot encode the board: {0}")]
+    Unencodable(#[from] std::io::Error),
+}
