@@ -7,6 +7,7 @@ use super::{Api, ApiRequest, ApiResponse};
 use crate::responses::{self, Decided};
 use engine_model::environment::identifiers::{Principal, RunId};
 use run_control::order::objections::{self, Plan};
+use run_model::approvers::{Allowed, Occasion, Refusal};
 use run_model::deployment::Action;
 use run_model::origin::Origin;
 use run_model::promotion::Promotion;
@@ -14,7 +15,7 @@ use run_model::run::lifecycle::Event;
 use run_model::run::{AnyRequest, Run};
 use run_model::status::Status;
 use run_store::approval::{self, ApprovalError, Decision};
-use run_store::joint_approval::{self, Approver};
+use run_store::joint_approval;
 use run_store::states::RunStateError;
 use serde::Deserialize;
 use state_machine::executions::ExecutionError;
@@ -108,19 +109,19 @@ impl Api<'_> {
         request: &ApiRequest,
         state: &Run,
     ) -> Option<String> {
-        let principal = self.permitted(request, Action::Approve, &state.estate).ok()?;
+        let principal = request.principal.as_ref()?;
         if state.status() != Status::WaitingForApproval {
             return None;
         }
-        match joint_approval::check(&self.states, &self.deployment, state, principal).await {
-            Err(
-                error @ (ApprovalError::OwnChange { .. } | ApprovalError::UnmappedApprover { .. }),
-            ) => Some(error.to_string()),
-            Err(ApprovalError::Store(error)) => {
+        match approval::check(&self.states, &self.deployment, state, principal, Occasion::Waiting)
+            .await
+        {
+            Ok(_) | Err(ApprovalError::Refused(Refusal::NotPermitted)) => None,
+            Err(ApprovalError::Refused(refusal)) => Some(refusal.to_string()),
+            Err(error) => {
                 tracing::warn!(%error, "cannot check whether the user may approve");
                 None
             }
-            Ok(_) | Err(_) => None,
         }
     }
 
@@ -183,16 +184,17 @@ impl Api<'_> {
         let deployment = &self.deployment;
         let digest = &body.plan_digest;
         let plan = approval::waiting_plan(state, digest)?;
-        let mut approver = Approver::Alone;
+        let mut allowed = Allowed::Alone;
         if decision == Decision::Approved {
-            approver = joint_approval::check(states, deployment, state, principal).await?;
+            allowed =
+                approval::check(states, deployment, state, principal, Occasion::Waiting).await?;
             self.check_earlier_estates(state, body.overrides).await?;
         }
-        let recorded = match approver {
-            Approver::Alone => {
+        let recorded = match allowed {
+            Allowed::Alone => {
                 approval::record(states, &state.estate, &state.id, plan, decision, principal).await
             }
-            Approver::Jointly => {
+            Allowed::Jointly => {
                 let partner =
                     joint_approval::join(states, deployment, state, digest, principal).await?;
                 let partner = partner.ok_or_else(|| ApiError::NeedsSecondApproval {

@@ -264,9 +264,7 @@ impl ApiError {
             | ApiError::Forbidden { .. }
             | ApiError::ForbiddenEverywhere { .. }
             | ApiError::Webhook(WebhookError::Unknown) => 403,
-            ApiError::Approval(
-                ApprovalError::OwnChange { .. } | ApprovalError::UnmappedApprover { .. },
-            ) => 403,
+            ApiError::Approval(ApprovalError::Refused(_)) => 403,
             ApiError::Body(_) | ApiError::NoEstate | ApiError::Webhook(_) => 400,
             ApiError::State(RunStateError::Absent { .. }) => 404,
             ApiError::NoPlan { .. } | ApiError::OtherRequest { .. } | ApiError::Applying { .. } => {

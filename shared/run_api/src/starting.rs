@@ -7,6 +7,7 @@ use super::run_request::RunRequest;
 use super::{Api, ApiRequest, ApiResponse};
 use crate::responses::Started;
 use engine_model::environment::identifiers::{Principal, RunId};
+use run_model::approvers::Occasion;
 use run_model::deployment::Action;
 use run_model::ids::derived_id;
 use run_model::options::RunOptions;
@@ -330,8 +331,14 @@ impl Api<'_> {
             origin.rollback = Some(later);
         }
         if origin.needs_approval(self.deployment.approvals(&estate.0)) {
-            self.permitted(request, Action::Approve, &estate)?;
-            approval::check_author(&self.states, &self.deployment, &plan_run, principal).await?;
+            approval::check(
+                &self.states,
+                &self.deployment,
+                &plan_run,
+                principal,
+                Occasion::SavedPlan,
+            )
+            .await?;
         }
         self.check_earlier_estates(&plan_run, body.overrides).await?;
         let new = origin.applying(run, reference.clone(), self.environment.clock.seconds());

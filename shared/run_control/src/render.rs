@@ -212,6 +212,9 @@ async fn render_signed(
     rendering.pull_request = pull_request;
     rendering.serial = Some(plan.serial);
     rendering.needs_approval = needs_approval;
+    if needs_approval && let Some(authorship) = &authorship {
+        review::list_authors(step, authorship).await?;
+    }
     rendering.authorship = authorship;
     let needs_approval = record(step, rendering).await?.needs_approval;
     let run = RunReference { plan: Some(reference), ..step.run.clone() };

@@ -3,6 +3,7 @@
 //! settings.
 
 pub mod advice;
+pub mod approvers;
 pub mod artifact;
 pub mod author;
 pub mod board;

@@ -1,5 +1,6 @@
 //! People and authors, for reviews and approvals alike.
 
+use engine_model::environment::identifiers::Principal;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -20,8 +21,7 @@ impl Person {
             Person { logins: logins.into_iter().map(str::to_ascii_lowercase).collect() };
         let mut others: Vec<_> = principals.into_iter().collect();
         loop {
-            let is_same =
-                |other: &&BTreeSet<String>| other.iter().any(|login| person.has_login(login));
+            let is_same = |other: &&BTreeSet<String>| person.has_any(*other);
             let (same_person, rest): (Vec<_>, Vec<_>) = others.into_iter().partition(is_same);
             if same_person.is_empty() {
                 return person;
@@ -38,10 +38,23 @@ impl Person {
         self.logins.contains(&login.to_ascii_lowercase())
     }
 
+    pub fn has_any(&self, logins: impl IntoIterator<Item = impl AsRef<str>>) -> bool {
+        logins.into_iter().any(|login| self.has_login(login.as_ref()))
+    }
+
     /// Whether they have no login, so that nothing shows which commits they wrote.
     pub fn is_unmapped(&self) -> bool {
         self.logins.is_empty()
     }
+}
+
+/// The people who must not approve a plan alone.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PlanAuthors {
+    /// The principal who has chosen what the run does.
+    pub requester: Option<Principal>,
+    /// The logins and addresses of those who wrote or pushed its changes.
+    pub logins: BTreeSet<String>,
 }
 
 /// The authors of a plan: everyone who wrote one of its unapplied commits or their pull requests,

@@ -4,6 +4,7 @@
 use crate::artifact::ArtifactReference;
 use crate::counts::PlanCounts;
 use crate::order::{Blocker, UpstreamRun};
+use crate::person::PlanAuthors;
 use crate::reference::{EstateReference, PlanReference};
 use crate::runner::{StepLocation, StepName};
 use crate::upgrade::SupersededRuns;
@@ -35,6 +36,8 @@ pub struct RunProgress {
     /// Whether the plan changes anything, or found drift. The counts do not say: they leave out
     /// outputs and findings.
     pub has_changes: bool,
+    /// A copy of the authors of a plan that needs an approval, by which the dashboard sorts it.
+    pub plan_authors: Option<PlanAuthors>,
     /// The findings of a drift check.
     pub findings: Option<ArtifactReference>,
 

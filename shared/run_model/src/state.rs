@@ -7,6 +7,7 @@ use crate::author::Author;
 use crate::counts::{ChangeCounts, RecordChanges};
 use crate::options::RunOptions;
 use crate::order::RunOrder;
+use crate::person::PlanAuthors;
 use crate::progress::ProgressLog;
 use crate::reference::{EstateReference, Mode, PlanReference, RunReference};
 use crate::runner::StepLocation;
@@ -72,6 +73,8 @@ pub struct RunState {
     /// Whether the plan changes anything, or found drift.
     #[serde(default)]
     pub has_changes: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plan_authors: Option<PlanAuthors>,
     /// Who cancelled it. Once this is set, no further step starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cancelled_by: Option<Principal>,

@@ -12,16 +12,16 @@ use crate::states::{RunStateError, RunStates};
 use engine_model::environment::identifiers::{PlanId, Principal, RunId};
 use project_settings::Approvals;
 use records::StoreError;
+use run_model::approvers::{Allowed, Occasion, Refusal, is_approver, may_approve};
 use run_model::deployment::Deployment;
 use run_model::ledger::Event;
 use run_model::origin::Origin;
-use run_model::person::Authorship;
+use run_model::person::{Authorship, PlanAuthors};
 use run_model::plain_status::PlainStatus;
 use run_model::reference::{EstateReference, PlanReference};
 use run_model::run::Run;
 use run_model::status::Status;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
 use values::remedy::PLUMB;
 
 const FORMAT: u32 = 1;
@@ -135,25 +135,9 @@ pub enum ApprovalError {
         /// The plan's digest.
         actual: String,
     },
-    /// An author tried to approve their own change.
-    #[error(
-        "{principal} is an author of this change ({author}) and cannot approve it; ask another \
-         approver, or set approvals.author_may_approve in deployment.toml"
-    )]
-    OwnChange {
-        /// The approver.
-        principal: Principal,
-        author: String,
-    },
-    /// The approver has no known git login, so authorship cannot be checked.
-    #[error(
-        "cannot check whether {principal} is an author of this change; add git_logins to that \
-         principal in deployment.toml (for members of groups, set login.git_login_claims)"
-    )]
-    UnmappedApprover {
-        /// The approver.
-        principal: Principal,
-    },
+    /// The principal may not approve the plan.
+    #[error(transparent)]
+    Refused(#[from] Refusal),
     /// The plan was already approved or declined.
     #[error("{} already {} this run's plan, and the decision cannot be changed", .0.principal, match .0.decision {
         Decision::Approved => "approved",
@@ -198,44 +182,24 @@ pub fn waiting_plan<'s>(
     Ok(plan)
 }
 
-/// Refuses an approver who requested the run or is an author of its plan, unless the estate's
-/// policy sets `author_may_approve`.
-pub async fn check_author(
+/// Reads the authors of a run's plan, and decides whether the principal may approve it.
+pub async fn check(
     states: &RunStates,
     deployment: &Deployment,
-    state: &Run,
+    run: &Run,
     principal: &Principal,
-) -> Result<(), ApprovalError> {
-    if deployment.approvals(&state.estate.0).author_may_approve {
-        return Ok(());
-    }
-    let own_change_error = |author: &str| ApprovalError::OwnChange {
-        principal: principal.clone(),
-        author: author.to_owned(),
-    };
-    let approver = deployment.person(deployment.git_logins(principal));
-    let authors = authors(states, state).await?;
-    let mut needs_login = !authors.is_empty();
-    if let Some(requester) = state.request.requester() {
-        let logins = deployment.git_logins(requester);
-        if requester == principal || logins.iter().any(|login| approver.has_login(login)) {
-            return Err(own_change_error(requester.as_str()));
-        }
-        // A person who is logged in may have requested the run as another principal, with a token
-        // or AWS credentials.
-        needs_login |= !logins.is_empty() && deployment.identity_of(principal).is_some();
-    }
-    if needs_login && approver.is_unmapped() {
-        return Err(ApprovalError::UnmappedApprover { principal: principal.clone() });
-    }
-    authors
-        .iter()
-        .find(|author| approver.has_login(author))
-        .map_or(Ok(()), |author| Err(own_change_error(author)))
+    occasion: Occasion,
+) -> Result<Allowed, ApprovalError> {
+    let estate = &run.estate.0;
+    // The authors cost several requests.
+    let needs_authors = !deployment.approvals(estate).author_may_approve
+        && is_approver(deployment, estate, principal, occasion);
+    let authors = if needs_authors { authors(states, run).await? } else { PlanAuthors::default() };
+    Ok(may_approve(deployment, estate, &principal.into(), occasion, &authors)?)
 }
 
-/// The logins and addresses of the authors of a run's plan.
-pub async fn authors(states: &RunStates, state: &Run) -> Result<BTreeSet<String>, RunStateError> {
+/// The authors of a run's plan.
+pub async fn authors(states: &RunStates, state: &Run) -> Result<PlanAuthors, RunStateError> {
     let mut rendering = states.rendering(&state.estate, &state.id).await?;
     if rendering.is_none() && state.status() == Status::Fetched {
         rendering =
@@ -249,7 +213,7 @@ pub async fn authors_with(
     states: &RunStates,
     state: &Run,
     authorship: Option<Authorship>,
-) -> Result<BTreeSet<String>, RunStateError> {
+) -> Result<PlanAuthors, RunStateError> {
     let mut ledger = states.ledger(state).await?;
     if let Some(commit) = state.commit()
         && let Some(log) = states.branch_log(&Branch::from_commit(commit)).await?
@@ -267,7 +231,7 @@ pub async fn authors_with(
         .into_iter()
         .filter(|edit| edit.commit.as_ref().is_none_or(|commit| !merged_commits.contains(commit)));
     logins.extend(direct.flat_map(|edit| edit.authors));
-    Ok(logins)
+    Ok(PlanAuthors { requester: state.request.requester().cloned(), logins })
 }
 
 /// Records a decision. Repeating it as the same principal is not an error.

@@ -8,6 +8,7 @@ use crate::keys;
 use crate::rendering::Rendering;
 use crate::states::{RunStateError, RunStates};
 use engine_model::environment::identifiers::{Principal, RunId};
+use run_model::approvers::Approver;
 use run_model::deployment::{Deployment, PlanExpiry};
 use run_model::reference::EstateReference;
 use run_model::run::Run;
@@ -60,6 +61,14 @@ pub struct EarlyApproval {
 impl Document for EarlyApproval {}
 
 impl EarlyApproval {
+    pub fn approver(&self) -> Approver {
+        Approver {
+            principal: self.principal.clone(),
+            recorded_logins: self.logins.clone(),
+            had_group_permission: !self.has_own_permission,
+        }
+    }
+
     pub fn has_expired(&self, now: i64, expiry: PlanExpiry) -> bool {
         now - self.decided > expiry.seconds()
     }

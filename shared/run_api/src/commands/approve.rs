@@ -11,10 +11,9 @@ use crate::responses::Delivered;
 use crate::rollouts::AT_ONCE;
 use crate::time_limit::TimeLimit;
 use crate::{Api, ApiRequest, ApiResponse};
-use engine_model::environment::identifiers::Principal;
 use futures::stream::{StreamExt, iter};
 use run_control::notify::{PresentedPlan, Visibility, presented_plans, store_adoption};
-use run_model::deployment::Action;
+use run_model::approvers::{Occasion, approver_with_login};
 use run_model::run::Run;
 use run_model::status::Status;
 use run_store::approval::{self, Decision};
@@ -166,16 +165,9 @@ impl Api<'_> {
         limit: TimeLimit<'_>,
     ) -> Result<Outcome, ApiError> {
         let estate = named(&plan.estate)?;
-        let principals: Vec<Principal> = self
-            .deployment
-            .principals
-            .iter()
-            .filter(|(_, table)| table.has_login(&comment.login))
-            .map(|(name, _)| Principal::from_stored(name.as_str()))
-            .collect();
-        let may =
-            |principal: &&Principal| self.deployment.permits(principal, Action::Approve, &estate.0);
-        let Some(approver) = principals.iter().find(may) else {
+        let approver =
+            approver_with_login(&self.deployment, &estate.0, &comment.login, Occasion::Waiting);
+        let Some(approver) = approver else {
             return Ok(Outcome::Refused(NOT_PERMITTED));
         };
         match (plan.visibility, comment.written) {
@@ -192,13 +184,13 @@ impl Api<'_> {
         if self.has_passed_approval(&state, plan).await? {
             return Ok(Outcome::ApprovedBefore);
         }
-        if plan.is_early && self.approve_early_plan(&state, approver, &plan.plan_digest).await? {
+        if plan.is_early && self.approve_early_plan(&state, &approver, &plan.plan_digest).await? {
             return Ok(Outcome::Approved);
         }
         let body = json!({"estate": plan.estate, "plan_digest": plan.plan_digest});
         let request = ApiRequest {
             body: body.to_string().into(),
-            principal: Some(approver.clone()),
+            principal: Some(approver),
             ..ApiRequest::default()
         };
         self.approve(&request, plan.run.as_str()).await?;

@@ -10,8 +10,7 @@ use crate::estate_status::shown_hold;
 use crate::{Api, ApiRequest, ApiResponse};
 use engine_model::environment::identifiers::RunId;
 use futures::future::try_join_all;
-use run_model::author::Author;
-use run_model::deployment::Action;
+use run_model::approvers::{Occasion, may_approve};
 use run_model::reference::EstateReference;
 use run_store::drift::is_outside_change_since;
 use run_store::ledger::standing::LedgerView;
@@ -156,20 +155,16 @@ impl Api<'_> {
         ListedRun { summary: run, row, label: status.label, turn }
     }
 
-    /// Whether the user may approve the estate's runs and is not an author of this one. It only
-    /// sorts the list: an approval checks the authors again, including those of earlier pushes.
+    /// Whether the user may approve a run, by the copy of its authors. It only sorts the list.
     fn waits_for_user(
         &self,
         request: &ApiRequest,
         estate: &EstateReference,
         run: &RunSummary,
     ) -> bool {
-        let Ok(principal) = self.permitted(request, Action::Approve, estate) else { return false };
-        let requested_it = matches!(&run.author, Author::Principal(author) if author == principal);
-        let wrote_it = self
-            .deployment
-            .principal(principal)
-            .is_some_and(|table| run.logins.iter().any(|login| table.has_login(login)));
-        self.deployment.approvals(&estate.0).author_may_approve || !(requested_it || wrote_it)
+        let Some(principal) = &request.principal else { return false };
+        let authors = run.plan_authors.clone().unwrap_or_default();
+        may_approve(&self.deployment, &estate.0, &principal.into(), Occasion::Waiting, &authors)
+            .is_ok()
     }
 }

@@ -81,8 +81,7 @@ impl Api<'_> {
         self.approve_early_plan(&run, principal, &named_plan.digest).await
     }
 
-    /// Approves the run's early plan if it has this digest, and returns whether it has. The caller
-    /// checks the permission.
+    /// Approves the run's early plan if it has this digest, and returns whether it has.
     pub(crate) async fn approve_early_plan(
         &self,
         run: &Run,

@@ -10,7 +10,8 @@ use crate::{Api, ApiRequest};
 use engine_model::environment::identifiers::{Principal, RunId};
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_control::order::Graph;
-use run_model::deployment::{Action, Deployment};
+use run_model::approvers::Occasion;
+use run_model::deployment::Deployment;
 use run_model::explanation::{awaited, plain_status};
 use run_model::plain_status::PlainStatus;
 use run_model::promotion::Promotion;
@@ -20,7 +21,6 @@ use run_model::source::{Commit, RevisionName};
 use run_model::status::Status;
 use run_store::approval;
 use run_store::early_plan::{EarlyApproval, EarlyPlan, unreached_stage};
-use run_store::joint_approval;
 use run_store::ledger::standing::Standing;
 use run_store::states::RunStateError;
 use run_store::summary::{RolloutName, RunSummary};
@@ -222,35 +222,31 @@ impl Api<'_> {
             _ => None,
         };
         let Some(digest) = digest.cloned() else { return Ok(Offer::Nothing) };
-        let checked = async {
-            let principal = self.permitted(request, Action::Approve, &run.estate)?;
-            if is_waiting {
-                joint_approval::check(&self.states, &self.deployment, run, principal).await?;
-                Ok(())
-            } else {
-                self.check_early_approver(run, principal).await
-            }
+        let principal = request.principal.as_ref().ok_or(ApiError::Nobody)?;
+        let checked = if is_waiting {
+            let checked =
+                approval::check(&self.states, &self.deployment, run, principal, Occasion::Waiting);
+            checked.await.map(drop).map_err(ApiError::from)
+        } else {
+            self.check_early_approver(run, principal).await
         };
-        match checked.await {
+        match checked {
             Ok(()) => Ok(Offer::Approve { digest, needs_override: needs_override(run) }),
-            Err(ApiError::Forbidden { .. }) => {
-                Ok(Offer::Refused("you lack the action \"approve\"".to_owned()))
-            }
             Err(error) if error.status() < 500 => Ok(Offer::Refused(error.to_string())),
             Err(error) => Err(error),
         }
     }
 
-    /// Checks that the principal is not an author, and that the run's stage may already be
-    /// approved.
+    /// Checks that the principal may approve, and that the run's stage may already be approved.
     async fn check_early_approver(&self, run: &Run, principal: &Principal) -> Result<(), ApiError> {
+        approval::check(&self.states, &self.deployment, run, principal, Occasion::Early).await?;
         if let Some(stage) = unreached_stage(&self.deployment, run) {
             return Err(ApiError::StageNotReached { stage: stage.to_owned() });
         }
         if needs_override(run) {
             return Err(ApiError::EarlyOverride);
         }
-        Ok(approval::check_author(&self.states, &self.deployment, run, principal).await?)
+        Ok(())
     }
 }
 

@@ -99,7 +99,7 @@ impl Coordinator<'_> {
         origin.retried = cause.repeats().cloned();
         origin.authors = match self.find(&cause.estate, &cause.run).await? {
             Some(state) => {
-                approval::authors(&self.states, &state.verify(Some(cause.clone()))).await?
+                approval::authors(&self.states, &state.verify(Some(cause.clone()))).await?.logins
             }
             None => cause.authors.clone(),
         };

@@ -3,8 +3,9 @@
 
 use super::record_paragraphs;
 use crate::review::{RenderedPlan, early};
-use run_model::deployment::{Action, Deployment};
-use run_model::person::Authorship;
+use run_model::approvers::{Occasion, Refusal, may_approve};
+use run_model::deployment::Deployment;
+use run_model::person::{Authorship, PlanAuthors};
 use run_model::reference::{EstateReference, PlanReference};
 use run_step::error::StepError;
 use run_step::step::Step;
@@ -69,14 +70,13 @@ async fn objection(
 ) -> Result<Option<String>, StepError> {
     let origin = step.origin()?;
     let estate = &step.run.estate;
-    let mut is_author = false;
+    let mut authors = PlanAuthors::default();
     if !deployment.approvals(&estate.0).author_may_approve {
-        let authors =
+        authors =
             approval::authors_with(&step.states, &step.state, plan.authorship.cloned()).await?;
-        let approver = deployment.person(early.logins.iter().map(String::as_str));
-        is_author =
-            authors.iter().any(|author| approver.is_unmapped() || approver.has_login(author));
     }
+    let refusal =
+        may_approve(deployment, &estate.0, &early.approver(), Occasion::Early, &authors).err();
     let is_promoted_late =
         deployment.stages.for_estate(estate).is_some_and(|stage| stage.own_approval)
             && origin.promotion.is_some()
@@ -86,7 +86,6 @@ async fn objection(
         let shown = step.states.early_plan(estate, &step.run.run).await?.unwrap_or_default();
         endangers_more = !plan.left_behind.is_subset(&shown.left_behind);
     }
-    let may_approve = deployment.permits(&early.principal, Action::Approve, &estate.0);
     let expiry = deployment.plan_expiry();
     let too_old = format!("it is more than {expiry} old");
     let objections = [
@@ -96,8 +95,8 @@ async fn objection(
         (origin.rollback != early.rollback, "the run has become a rollback since"),
         (endangers_more, "an estate downstream has not been rolled back first"),
         (!origin.hold.is_empty(), "the estate is on hold"),
-        (early.has_own_permission && !may_approve, "they may no longer approve this estate"),
-        (is_author, "they may be an author of its changes"),
+        (refusal == Some(Refusal::NotPermitted), "they may no longer approve this estate"),
+        (refusal.is_some(), "they may be an author of its changes"),
     ];
     Ok(objections.into_iter().find_map(|(holds, reason)| holds.then(|| reason.to_owned())))
 }

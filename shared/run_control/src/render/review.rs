@@ -8,13 +8,18 @@ use engine_model::saved_plan::SavedPlan;
 use project_settings::Approvals;
 use run_model::deployment::Deployment;
 use run_model::ledger::Ledger;
+use run_model::person::{Authorship, PlanAuthors};
 use run_model::reference::PlanReference;
 use run_step::error::StepError;
 use run_step::masks::Masks;
+use run_step::output::StepOutput;
 use run_step::step::Step;
 use run_store::rendering::Reviewable;
 use vcs::host::RepositoryHosts;
 use views::run_report::{Message, StepReport};
+
+/// The most logins and addresses of a plan's authors that the dashboard knows.
+const MAX_LISTED_AUTHORS: usize = 30;
 
 /// Stores the changes in a pull request's plan, if reviews can approve this estate's plans. The
 /// plan after the merge is compared with them.
@@ -59,6 +64,17 @@ pub(super) async fn contributions(
         step.store_note(&text, serde_json::to_vec(&part).ok(), |_| {}).await?;
     }
     Ok(contributions)
+}
+
+/// Copies the plan's authors into the run's state, so that the dashboard need not look them up.
+pub(super) async fn list_authors(
+    step: &mut Step<'_>,
+    authorship: &Authorship,
+) -> Result<(), StepError> {
+    let requester = step.origin()?.requester().cloned();
+    let logins = authorship.logins.iter().take(MAX_LISTED_AUTHORS).cloned().collect();
+    let authors = Some(PlanAuthors { requester, logins });
+    step.note(StepOutput::default(), |state| state.progress.plan_authors.clone_from(&authors)).await
 }
 
 /// Whether the run may cause one downstream that its authors must not approve. Its pull requests

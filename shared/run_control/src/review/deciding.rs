@@ -14,6 +14,7 @@ use records::ArtifactStore;
 use run_model::deployment::Deployment;
 use run_model::order::{Cause, Reason};
 use run_model::origin::Origin;
+use run_model::person::PlanAuthors;
 use run_model::reference::PlanReference;
 use run_model::source::Commit;
 use run_store::approval::{self, ApprovalError, ApprovingReview};
@@ -361,13 +362,13 @@ impl Search<'_> {
         if shown.commit != head {
             return Err(refused("the comment shows the plan of another commit than the last one"));
         }
-        let authors = request.authors.iter().chain(other_authors);
+        let requester = self.origin.requester().cloned();
         let rules = ReviewRules {
             deployment: self.deployment,
             estate: &self.origin.estate.0,
             request,
             commented: comment.updated,
-            authors: authors.map(String::as_str).collect(),
+            authors: PlanAuthors { requester, logins: &request.authors | other_authors },
         };
         let (principal, review) = rules.select().map_err(|problem| refused(&problem))?;
         let review =

@@ -3,8 +3,9 @@
 use engine_model::environment::identifiers::Principal;
 use engine_model::record_format::key::EstateName;
 use jiff::Timestamp;
-use run_model::deployment::{Action, Deployment};
-use std::collections::BTreeSet;
+use run_model::approvers::{Occasion, approver_with_login, may_approve};
+use run_model::deployment::Deployment;
+use run_model::person::PlanAuthors;
 use vcs::host::{MergedPullRequest, Review, ReviewVerdict};
 
 /// The rules that a review has to pass.
@@ -14,8 +15,8 @@ pub(super) struct ReviewRules<'a> {
     pub(super) request: &'a MergedPullRequest,
     /// When the comment with the plan was last written.
     pub(super) commented: Timestamp,
-    /// The logins and addresses of everyone who wrote the changes.
-    pub(super) authors: BTreeSet<&'a str>,
+    /// Everyone who wrote the reviewed changes, and the run's requester.
+    pub(super) authors: PlanAuthors,
 }
 
 impl<'a> ReviewRules<'a> {
@@ -24,8 +25,7 @@ impl<'a> ReviewRules<'a> {
     pub(super) fn select(&self) -> Result<(Principal, &'a Review), String> {
         let reviews = &self.request.reviews;
         let objects = |review: &&Review| {
-            review.verdict == ReviewVerdict::ChangesRequested
-                && self.deployment.permits_login(&review.login, Action::Approve, self.estate)
+            review.verdict == ReviewVerdict::ChangesRequested && self.approver(review).is_some()
         };
         if let Some(review) = reviews.iter().find(objects) {
             return Err(format!("{} requested changes", review.login));
@@ -56,17 +56,17 @@ impl<'a> ReviewRules<'a> {
         if review.submitted <= self.commented {
             return Err("was given before the comment showed this plan");
         }
-        let reviewer = self.deployment.person([review.login.as_str()]);
-        if self.authors.iter().any(|author| reviewer.has_login(author)) {
-            return Err("is by an author of the changes");
+        let principal =
+            self.approver(review).ok_or("is not by a principal who may approve this estate")?;
+        let approver = (&principal).into();
+        match may_approve(self.deployment, self.estate, &approver, Occasion::Review, &self.authors)
+        {
+            Ok(_) => Ok(principal),
+            Err(_) => Err("is by an author of the changes"),
         }
-        let approver = self
-            .deployment
-            .principals
-            .iter()
-            .filter(|(_, table)| table.has_login(&review.login))
-            .find(|(_, table)| table.may(Action::Approve, self.estate));
-        let (name, _) = approver.ok_or("is not by a principal who may approve this estate")?;
-        Ok(Principal::from_stored(name.as_str()))
+    }
+
+    fn approver(&self, review: &Review) -> Option<Principal> {
+        approver_with_login(self.deployment, self.estate, &review.login, Occasion::Review)
     }
 }

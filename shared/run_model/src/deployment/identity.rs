@@ -25,6 +25,19 @@ impl Deployment {
         self.login.is_some() && name.starts_with(GROUP_PREFIX)
     }
 
+    /// Whether a name stands for a person or a group of the `[login]` issuer.
+    pub(crate) fn logs_in(&self, name: &str) -> bool {
+        let Some(login) = &self.login else { return false };
+        self.is_group(name) || name.starts_with(principal::jwt(&login.issuer, "").as_str())
+    }
+
+    /// Whether the people that a name stands for get Git logins from their tokens.
+    pub(crate) fn has_token_logins(&self, name: &str) -> bool {
+        let has_claims =
+            self.login.as_ref().is_some_and(|login| !login.git_login_claims.is_empty());
+        has_claims && self.logs_in(name)
+    }
+
     /// Reads the claims of a verified token. Returns `None` unless they name a subject of the
     /// `[login]` issuer.
     pub fn identity(&self, claims: &Map<String, Value>) -> Option<Identity> {

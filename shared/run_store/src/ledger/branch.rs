@@ -1,7 +1,8 @@
 //! A branch, and the estates that follow it.
 
 use engine_model::environment::identifiers::RunId;
-use run_model::deployment::{Action, Deployment};
+use run_model::approvers::unmapped_approvers;
+use run_model::deployment::Deployment;
 use run_model::ids::derived_id;
 use run_model::ledger::Follower;
 use run_model::reference::EstateReference;
@@ -70,14 +71,10 @@ pub fn follower<'d>(deployment: &'d Deployment, estate: &'d EstateReference) -> 
         settings.and_then(|table| deployment.repositories.get(table.repository.as_ref()?));
     // An approver without Git logins can approve no plan that has authors, so a team that only
     // submits its runs and has listed none would be locked out.
-    let mut approvers = deployment
-        .principals
-        .values()
-        .filter(|principal| principal.may(Action::Approve, &estate.0));
     let has_authors = repository.is_some_and(|table| table.webhook_secret.is_some())
         || deployment.stages.position(estate).is_some_and(|stage| stage > 0)
         || (!deployment.approvals(&estate.0).author_may_approve
-            && approvers.all(|approver| !approver.git_logins.is_empty()));
+            && unmapped_approvers(deployment, &estate.0).is_empty());
     Follower {
         name: estate.0.as_str(),
         paths: settings.map_or(&[], |table| &table.paths),

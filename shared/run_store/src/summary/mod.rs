@@ -27,6 +27,7 @@ use run_model::counts::{ChangeCounts, PlanCounts, RecordChanges};
 use run_model::deployment::PlanExpiry;
 use run_model::headline::{Subject, headline, subject};
 use run_model::kind::RunKind;
+use run_model::person::PlanAuthors;
 use run_model::plain_status::{PlainStatus, StatusDetail};
 use run_model::reference::Mode;
 use run_model::run::{AnyRequest, Run, StoredRun};
@@ -35,7 +36,6 @@ use run_model::status::Status;
 use run_model::sweep;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 use views::drift_report::{DriftLook, DriftOutcome};
 use views::headline::Headline;
 
@@ -47,8 +47,6 @@ const RESOLVED: &str = "resolved";
 const UNFINISHED: usize = 20;
 /// The most finished runs in a summary, besides the last one.
 const EARLIER: usize = 3;
-/// The most commit authors that are kept for a run.
-const AUTHORS: usize = 10;
 /// A run that still seems to wait this many seconds after its timeout has lost its execution.
 const OVERDUE: i64 = 60 * 60;
 
@@ -81,9 +79,9 @@ pub struct RunSummary {
     pub requested: i64,
     updated: i64,
     pub author: Author,
-    /// The logins of the users who pushed or wrote the change.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub logins: BTreeSet<String>,
+    /// Set while it waits for an approval.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plan_authors: Option<PlanAuthors>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub commit: Option<Commit>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -103,6 +101,7 @@ impl RunSummary {
     pub fn from_run(state: &Run<impl AnyRequest>) -> RunSummary {
         let request = state.unverified_request();
         let (changes, record_changes) = PlanCounts::split(state.progress.changes);
+        let is_waiting = state.status() == Status::WaitingForApproval;
         RunSummary {
             run: state.id.clone(),
             mode: request.mode,
@@ -123,7 +122,7 @@ impl RunSummary {
             requested: request.requested,
             updated: state.progress.updated,
             author: request.author.clone(),
-            logins: request.logins().take(AUTHORS).map(str::to_owned).collect(),
+            plan_authors: if is_waiting { state.progress.plan_authors.clone() } else { None },
             commit: request.commit.clone(),
             changes,
             record_changes,

@@ -5,6 +5,7 @@ use engine_model::record_format::key::EstateName;
 use project_settings::Approvals;
 use records::MemoryStore;
 use records::testing::{Answer, ObservedStore, Write};
+use run_model::approvers::{Occasion, Refusal};
 use run_model::artifact::ArtifactReference;
 use run_model::author::Author;
 use run_model::deployment::Deployment;
@@ -33,7 +34,7 @@ repository = "github.com/acme/infra"
 approvals = { author_may_approve = true }
 
 [principals."arn:aws:iam::111122223333:user/ada"]
-estates = ["network"]
+estates = ["network", "service"]
 actions = ["approve"]
 git_logins = ["ada"]
 
@@ -251,7 +252,7 @@ async fn approve(
     let deployment = Deployment::parse(DEPLOYMENT).unwrap();
     let state = states.verify(state.clone()).await?;
     approval::waiting_plan(&state, DIGEST)?;
-    approval::check_author(states, &deployment, &state, principal).await
+    approval::check(states, &deployment, &state, principal, Occasion::Waiting).await.map(drop)
 }
 
 #[tokio::test]
@@ -259,16 +260,16 @@ async fn an_author_does_not_approve_a_change_of_their_own() {
     let (states, _) = states();
     let state = waiting(&states, "network", Author::Login("Ada".into())).await;
     let refused = approve(&states, &state, &ada()).await;
-    assert!(matches!(refused, Err(ApprovalError::OwnChange { .. })));
+    assert!(matches!(refused, Err(ApprovalError::Refused(Refusal::OwnChange { .. }))));
     // Without a known git login, it cannot be ruled out that the approver is the author.
     let unmapped = Principal::from_stored("arn:aws:sts::111122223333:assumed-role/Deployer/x");
     let refused = approve(&states, &state, &unmapped).await;
-    assert!(matches!(refused, Err(ApprovalError::UnmappedApprover { .. })));
+    assert!(matches!(refused, Err(ApprovalError::Refused(Refusal::Unmapped { .. }))));
 
     let mut own_state = state.clone();
     own_state.request_copy_mut().author = Author::Principal(ada());
     let refused = approve(&states, &own_state, &ada()).await;
-    assert!(matches!(refused, Err(ApprovalError::OwnChange { .. })));
+    assert!(matches!(refused, Err(ApprovalError::Refused(Refusal::OwnChange { .. }))));
     // An estate's settings can allow authors to approve.
     own_state.estate = estate("service");
     assert!(approve(&states, &own_state, &ada()).await.is_ok());
@@ -285,7 +286,9 @@ async fn who_wrote_a_commit_that_somebody_else_pushed_does_not_approve_it() {
     begin(&states, NewRun { authors, ..new("r1", "network", grace.clone()) }).await.unwrap();
     let state = waiting(&states, "network", grace).await;
     let refused = approve(&states, &state, &ada()).await;
-    let Err(ApprovalError::OwnChange { author, .. }) = refused else { panic!("{refused:?}") };
+    let Err(ApprovalError::Refused(Refusal::OwnChange { author, .. })) = refused else {
+        panic!("{refused:?}")
+    };
     assert_eq!(author, "ADA");
 }
 
@@ -321,7 +324,10 @@ async fn nor_who_wrote_what_an_older_push_brought_and_nobody_has_applied() {
         begin(&states, new("r2", "network", by("ada"))).await.unwrap();
         let decided = approve(&states, &state, &ada()).await;
         if refused {
-            assert!(matches!(decided, Err(ApprovalError::OwnChange { .. })), "{ended}");
+            assert!(
+                matches!(decided, Err(ApprovalError::Refused(Refusal::OwnChange { .. }))),
+                "{ended}"
+            );
         } else {
             assert!(decided.is_ok(), "{ended}: {decided:?}");
         }

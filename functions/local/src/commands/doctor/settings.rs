@@ -5,7 +5,7 @@ use super::findings::{Area, Findings, Outcome};
 use super::target::Target;
 use engine_model::record_format::key::EstateName;
 use project_settings::{Enforcement, PolicyTable};
-use run_model::deployment::{Action, PrincipalTable};
+use run_model::approvers::{has_approver, unmapped_approvers};
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -44,13 +44,7 @@ pub(super) fn check(target: &Target, findings: &mut Findings) {
         if estate.read_only || !approvals.required {
             continue;
         }
-        let may_approve = |table: &PrincipalTable| {
-            table.actions.contains(&Action::Approve)
-                && (table.estates.contains("*") || table.estates.contains(name))
-        };
-        let mut approvers =
-            deployment.principals.iter().filter(|(_, table)| may_approve(table)).peekable();
-        if approvers.peek().is_none() {
+        if !has_approver(deployment, &estate_name) {
             let cause = Area::Settings.cause(
                 Outcome::Failed,
                 "No principal may approve these estates, so their runs would never apply.",
@@ -59,18 +53,14 @@ pub(super) fn check(target: &Target, findings: &mut Findings) {
             findings.add_estate(name, cause, "");
         }
         if !approvals.author_may_approve && estate.repository.is_some() {
-            without_logins.extend(
-                approvers
-                    .filter(|(_, table)| table.git_logins.is_empty())
-                    .map(|approver| approver.0),
-            );
+            without_logins.extend(unmapped_approvers(deployment, &estate_name));
         }
     }
     for principal in without_logins {
         findings.warn(
             Area::Settings,
             format!("{principal} has no git_logins, and so cannot be recognized as an author, or approve pushed changes."),
-            "List the principal's logins and commit email addresses in git_logins.",
+            "List the principal's logins and commit email addresses in git_logins. For a group, set login.git_login_claims.",
         );
     }
 }

@@ -262,7 +262,10 @@ impl Scene {
         if store.get(&key).await.unwrap().is_none() {
             store.put_if_absent(&key, rendering.to_string().into()).await.unwrap();
         }
+        let read = states.read_run(&reference(estate), &RunId::from_stored(run)).await.unwrap();
+        let authors = run_store::approval::authors(&states, &read).await.unwrap();
         let wait = |state: &mut StoredRun| {
+            state.progress.plan_authors = Some(authors.clone());
             forge_status(state, Status::WaitingForApproval);
             state.progress.task_token = Some(format!("token-of-{run}"));
             state.progress.plan = Some(plan.clone());

@@ -6,6 +6,7 @@ use crate::steps::success;
 use async_trait::async_trait;
 use engine_model::environment::identifiers::{Principal, RunId};
 use run_control::order::{Coordinator, OrderAction, OrderAnswer, OrderInvocation};
+use run_model::approvers::{Occasion, Refusal};
 use run_model::author::Author;
 use run_model::order::Cause;
 use run_model::reference::{Answer, Mode, Outcome, RunReference};
@@ -193,9 +194,10 @@ async fn principals_with_a_login_in_common_are_one_person() {
     approval::waiting_plan(&state, &digest).unwrap();
     for (name, _) in people {
         let principal = Principal::from_stored(name);
-        let checked = approval::check_author(&states, &deployment, &state, &principal).await;
+        let checked =
+            approval::check(&states, &deployment, &state, &principal, Occasion::Waiting).await;
         assert_eq!(
-            matches!(checked, Err(ApprovalError::OwnChange { .. })),
+            matches!(checked, Err(ApprovalError::Refused(Refusal::OwnChange { .. }))),
             name != "grace",
             "{name}"
         );

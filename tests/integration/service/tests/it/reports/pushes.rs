@@ -184,5 +184,5 @@ async fn a_commit_that_arrives_with_the_merge_of_a_pull_belongs_to_that_push() {
     let run = rig.fetched_push("network", 'b', 'd').await;
     let run = states.read_run(&run.estate, &run.run).await.unwrap();
     let authors = approval::authors_with(&states, &run, Some(Default::default())).await.unwrap();
-    assert_eq!(authors, BTreeSet::from(["ada".to_owned()]));
+    assert_eq!(authors.logins, BTreeSet::from(["ada".to_owned()]));
 }

@@ -118,7 +118,7 @@ async fn ledgers_of_format_2_keep_their_holds_and_authors() {
             let reasons = hold.as_array().unwrap().iter();
             let kinds: Vec<&str> = reasons.map(|reason| reason["kind"].as_str().unwrap()).collect();
             assert_eq!(kinds, kind.as_slice(), "{story}, {form}");
-            let recorded_authors = approval::authors(&states, &run).await.unwrap();
+            let recorded_authors = approval::authors(&states, &run).await.unwrap().logins;
             let author_names: Vec<&str> = recorded_authors.iter().map(String::as_str).collect();
             assert_eq!(author_names, authors, "{story}, {form}");
             states.renew_ledgers().await.unwrap();

@@ -6,6 +6,7 @@ use super::{DEPLOYMENT, FILES, Scene, commit, scene, success};
 use engine_model::environment::identifiers::{Principal, RunId};
 use engine_model::record_format::key::EstateName;
 use engine_model::saved_plan::{PlanSigner, SavedPlan, UnverifiedPlan};
+use run_model::approvers::{Occasion, Refusal};
 use run_model::author::Author;
 use run_model::reference::{Answer, EstateReference, Mode, Outcome, PlanReference, RunReference};
 use run_model::run::StoredRun;
@@ -244,6 +245,6 @@ async fn an_author_cannot_approve_after_being_removed_from_the_state() {
     let ada = Principal::from_stored("ada");
     let digest = run.plan.unwrap().plan_digest;
     approval::waiting_plan(&state, &digest).unwrap();
-    let checked = approval::check_author(&states, &deployment, &state, &ada);
-    assert!(matches!(checked.await, Err(ApprovalError::OwnChange { .. })));
+    let checked = approval::check(&states, &deployment, &state, &ada, Occasion::Waiting);
+    assert!(matches!(checked.await, Err(ApprovalError::Refused(Refusal::OwnChange { .. }))));
 }

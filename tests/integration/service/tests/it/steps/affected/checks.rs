@@ -111,7 +111,7 @@ async fn a_push_that_no_webhook_could_judge_is_planned_after_an_outage_and_names
     let run = service.waiting("db").await.unwrap();
     let included = service.ledger("db").await.contributions(&run.facts());
     assert!(included[1].authors.contains("ada"), "{included:?}");
-    assert!(approval::authors(&states, &run).await.unwrap().contains("ada"));
+    assert!(approval::authors(&states, &run).await.unwrap().logins.contains("ada"));
 }
 
 #[tokio::test]

@@ -16,6 +16,7 @@ mod lasting_holds;
 mod layers;
 mod machine;
 mod observation;
+mod offers;
 mod oracle;
 mod outages;
 mod overtaking;

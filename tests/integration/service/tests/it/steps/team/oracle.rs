@@ -395,9 +395,13 @@ impl Oracle {
         self.history(&run.id).approved = self.tick();
     }
 
-    /// Neither merging nor retrying makes someone an author, unless the retry is a rollback.
+    /// Submitting makes someone an author. Neither merging nor retrying does, unless the retry is a
+    /// rollback.
     pub(super) fn refused_as_author(&mut self, run: &Run, person: Person) {
         self.count("refused authors");
+        if run.requester == Some(person) {
+            return;
+        }
         let applied = self.estates[run.estate].applied;
         let is_older = !self.host.lock().git.history(run.commit).contains(&applied);
         let may_be_author = run.has_cause || (run.is_requested && is_older);

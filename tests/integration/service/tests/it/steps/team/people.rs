@@ -7,6 +7,7 @@ use super::host::{Command, Event, Merge, PullRequest, Review, Verdict};
 use super::machine::Stage;
 use engine_model::environment::clock::Clock;
 use run_api::ApiError;
+use run_model::approvers::Refusal;
 use run_model::reference::{Outcome, RunReference};
 use run_store::approval::ApprovalError;
 use serde_json::{Value, json};
@@ -232,7 +233,9 @@ impl Team {
         match &response {
             Some(Ok(_)) => self.oracle.approved(&run, person),
             None => self.oracle.may_have_approved(&run, person),
-            Some(Err(ApiError::Approval(ApprovalError::OwnChange { .. }))) => {
+            Some(Err(ApiError::Approval(ApprovalError::Refused(Refusal::OwnChange {
+                ..
+            })))) => {
                 self.oracle.refused_as_author(&run, person);
             }
             Some(Err(ApiError::NeedsOverride { .. })) => self.oracle.refused_without_override(&run),

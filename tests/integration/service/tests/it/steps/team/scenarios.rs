@@ -350,6 +350,21 @@ fn a_co_author_in_a_trailer_can_neither_review_nor_approve() {
 }
 
 #[test]
+fn a_review_approves_a_submitted_run_unless_the_reviewer_has_submitted_it() {
+    scenario(REVIEWED, |team| {
+        for (input, submitter) in [(3, PLANNER), (4, MERGER)] {
+            let commit = Commit::new(team.head(), team.with(REVIEWED, 0, input), "ada");
+            let number = team.reviewed(commit, MERGER);
+            team.merge(&[number], "ada", Method::Squash, 0);
+            team.submit(submitter, REVIEWED, json!({"ref": "main"}));
+            team.work();
+            assert_eq!(team.inputs(REVIEWED), [3, 2], "{submitter}");
+        }
+        team.approve_despite(&["ada", MERGER], APPROVER);
+    });
+}
+
+#[test]
 fn the_authors_of_undone_commits_cannot_approve_applying_them_again() {
     scenario(GUARDED, |team| {
         let earlier = team.head();

@@ -1,0 +1,201 @@
+//! Who may approve a plan.
+//!
+//! [`may_approve`] decides for requests, comments, reviews and early approvals alike, and pages
+//! call it to find out what to offer. Whether an approval covers the plan is a separate question.
+
+use crate::deployment::{Action, Deployment, PrincipalTable};
+use crate::person::{Person, PlanAuthors};
+use engine_model::environment::identifiers::Principal;
+use engine_model::record_format::key::EstateName;
+use std::collections::BTreeSet;
+
+/// What a principal wants to approve, or how.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Occasion {
+    /// A plan that waits for an approval.
+    Waiting,
+    /// A waiting plan whose hold only an approval can end. If its estate requires no approvals and
+    /// has no approver, any principal who could otherwise get it applied may approve it.
+    Held,
+    /// The plan that a run has made while it waits for other estates.
+    Early,
+    /// An earlier run's plan, by the request to apply it.
+    SavedPlan,
+    /// The changes of a pull request, by a review at the host.
+    Review,
+}
+
+/// A principal who wants to approve. The facts from a token are known only during its own request,
+/// so an approval that is checked again later brings them along.
+#[derive(Clone, Debug)]
+pub struct Approver {
+    pub principal: Principal,
+    /// The Git logins that were recorded with the approval.
+    pub recorded_logins: BTreeSet<String>,
+    /// Whether a group gave the permission at that time.
+    pub had_group_permission: bool,
+}
+
+impl From<&Principal> for Approver {
+    fn from(principal: &Principal) -> Approver {
+        Approver {
+            principal: principal.clone(),
+            recorded_logins: BTreeSet::new(),
+            had_group_permission: false,
+        }
+    }
+}
+
+/// How a principal may approve a plan.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Allowed {
+    Alone,
+    /// Only together with another person, because every approver is an author.
+    Jointly,
+}
+
+/// Why a principal may not approve a plan.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Refusal {
+    #[error("you lack the action \"approve\"")]
+    NotPermitted,
+    #[error(
+        "{principal} is an author of this change ({author}) and cannot approve it; ask another \
+         approver, or set approvals.author_may_approve in deployment.toml"
+    )]
+    OwnChange { principal: Principal, author: String },
+    /// The principal has no Git login, and so may be an author.
+    #[error(
+        "cannot check whether {principal} is an author of this change; add git_logins to that \
+         principal in deployment.toml (for members of groups, set login.git_login_claims)"
+    )]
+    Unmapped { principal: Principal },
+}
+
+/// Decides whether a principal may approve a plan of an estate.
+pub fn may_approve(
+    deployment: &Deployment,
+    estate: &EstateName,
+    approver: &Approver,
+    occasion: Occasion,
+    authors: &PlanAuthors,
+) -> Result<Allowed, Refusal> {
+    let principal = &approver.principal;
+    let rules = deployment.approvals(estate);
+    let permits = |action| deployment.permits(principal, action, estate);
+    if deployment.estate(estate).is_err() {
+        return Err(Refusal::NotPermitted);
+    }
+    if occasion == Occasion::Held
+        && !rules.required
+        && !has_approver(deployment, estate)
+        && (permits(Action::Plan) || permits(Action::Apply))
+    {
+        return Ok(Allowed::Alone);
+    }
+    if !approver.had_group_permission && !permits(Action::Approve) {
+        return Err(Refusal::NotPermitted);
+    }
+    if rules.author_may_approve && occasion != Occasion::Review {
+        return Ok(Allowed::Alone);
+    }
+    let mut logins = deployment.git_logins(principal);
+    logins.extend(approver.recorded_logins.iter().map(String::as_str));
+    let person = deployment.person(logins);
+    let requester_logins = requester_logins(deployment, authors);
+    let author = match &authors.requester {
+        Some(requester) if requester == principal || person.has_any(&requester_logins) => {
+            Some(requester.as_str())
+        }
+        _ => authors.logins.iter().map(String::as_str).find(|login| person.has_login(login)),
+    };
+    if let Some(author) = author {
+        let can_collect_two = matches!(occasion, Occasion::Waiting | Occasion::Held);
+        if can_collect_two && needs_two_authors(deployment, estate, &person, authors) {
+            return Ok(Allowed::Jointly);
+        }
+        return Err(Refusal::OwnChange { principal: principal.clone(), author: author.to_owned() });
+    }
+    // A person who logs in may have requested the run as another principal, with AWS credentials.
+    let may_be_requester = !requester_logins.is_empty() && deployment.logs_in(principal.as_str());
+    if person.is_unmapped() && (!authors.logins.is_empty() || may_be_requester) {
+        return Err(Refusal::Unmapped { principal: principal.clone() });
+    }
+    Ok(Allowed::Alone)
+}
+
+/// Whether a principal may approve a plan that has no authors.
+pub fn is_approver(
+    deployment: &Deployment,
+    estate: &EstateName,
+    principal: &Principal,
+    occasion: Occasion,
+) -> bool {
+    may_approve(deployment, estate, &principal.into(), occasion, &PlanAuthors::default()).is_ok()
+}
+
+/// The approver who speaks in a review or a comment by this login.
+pub fn approver_with_login(
+    deployment: &Deployment,
+    estate: &EstateName,
+    login: &str,
+    occasion: Occasion,
+) -> Option<Principal> {
+    let entries = deployment.principals.iter().filter(|(_, table)| table.has_login(login));
+    let mut principals = entries.map(|(name, _)| Principal::from_stored(name.as_str()));
+    principals.find(|principal| is_approver(deployment, estate, principal, occasion))
+}
+
+/// Whether any principal or group has the action `approve` on an estate.
+pub fn has_approver(deployment: &Deployment, estate: &EstateName) -> bool {
+    approver_entries(deployment, estate).next().is_some()
+}
+
+/// The approvers of an estate that get no Git logins from their entry or from a token. They are
+/// refused as [`Refusal::Unmapped`] for every pushed change.
+pub fn unmapped_approvers<'a>(deployment: &'a Deployment, estate: &EstateName) -> Vec<&'a str> {
+    let mut unmapped = Vec::new();
+    for (name, table) in approver_entries(deployment, estate) {
+        if table.git_logins.is_empty() && !deployment.has_token_logins(name) {
+            unmapped.push(name.as_str());
+        }
+    }
+    unmapped
+}
+
+fn approver_entries<'a>(
+    deployment: &'a Deployment,
+    estate: &EstateName,
+) -> impl Iterator<Item = (&'a String, &'a PrincipalTable)> {
+    deployment.principals.iter().filter(|(_, table)| table.may(Action::Approve, estate))
+}
+
+fn requester_logins<'a>(deployment: &'a Deployment, authors: &PlanAuthors) -> Vec<&'a str> {
+    authors.requester.iter().flat_map(|requester| deployment.git_logins(requester)).collect()
+}
+
+/// Whether everyone who could approve is an author, and one of them is not `caller`.
+fn needs_two_authors(
+    deployment: &Deployment,
+    estate: &EstateName,
+    caller: &Person,
+    authors: &PlanAuthors,
+) -> bool {
+    let mut logins = requester_logins(deployment, authors);
+    logins.extend(authors.logins.iter().map(String::as_str));
+    let authors = deployment.person(logins);
+    let mut has_partner = false;
+    for (name, table) in approver_entries(deployment, estate) {
+        if table.git_logins.is_empty() {
+            // Only their own request shows whether such a person could approve alone.
+            if deployment.is_group(name) || deployment.has_token_logins(name) {
+                return false;
+            }
+        } else if authors.has_any(&table.git_logins) {
+            has_partner |= !caller.has_any(&table.git_logins);
+        } else {
+            return false;
+        }
+    }
+    has_partner && !caller.is_unmapped()
+}
