@@ -11,14 +11,13 @@ use run_model::deployment::Action;
 use run_model::hold::HoldReason;
 use run_model::ids::derived_id;
 use run_model::kind::RunKind;
-use run_model::reference::Mode;
 use run_model::run::{Run, StoredRun};
 use run_model::source::{RevisionName, RunSource};
 use run_model::status::Status;
 
 /// The request that a retry repeats.
 pub(super) struct Retry<'r> {
-    pub(super) mode: Mode,
+    pub(super) kind: RunKind,
     source: RunSource,
     principal: &'r Principal,
     /// The actions that the journal records.
@@ -50,7 +49,7 @@ impl Api<'_> {
             );
             return Err(refusal(&state, &reason));
         }
-        let Retry { mode, source, principal, actions } = self.permitted_retry(request, &state)?;
+        let Retry { kind, source, principal, actions } = self.permitted_retry(request, &state)?;
         let run = match self.next_retry(request, &state).await? {
             NextRetry::Id(run) => run,
             NextRetry::Started(existing_retry) => {
@@ -59,7 +58,7 @@ impl Api<'_> {
             }
         };
         // A repair of drift leaves out later commits on purpose.
-        if mode == Mode::Deploy && !earlier.wants_applied_commit {
+        if kind == RunKind::Submitted && !earlier.wants_applied_commit {
             let ledger = self.states.ledger(&state).await?;
             if let Some(later) = ledger.later_commit(&state.facts()) {
                 let reason = format!(
@@ -68,9 +67,9 @@ impl Api<'_> {
                 return Err(refusal(&state, &reason));
             }
         }
-        let mut origin = self.new_origin(run, estate, mode, source, principal);
+        let mut origin = self.new_origin(run, estate, kind, source, principal);
         origin.request_id = request.id();
-        if mode == Mode::Deploy {
+        if kind == RunKind::Submitted {
             let requester = earlier.requester().cloned();
             let rollback = earlier.rollback.clone();
             origin.retried = Some(Retried { requester, pushed_by: earlier.pushed_by(), rollback });
@@ -82,7 +81,7 @@ impl Api<'_> {
                 }
             }
         }
-        if mode != Mode::Drift {
+        if !kind.is_check() {
             origin.options = earlier.options;
             origin.wants_applied_commit = earlier.wants_applied_commit;
         }
@@ -106,14 +105,15 @@ impl Api<'_> {
             let principal = self.permitted(request, Action::Drift, estate)?;
             let source = self.branch(estate)?;
             let actions = vec![Action::Drift];
-            return Ok(Retry { mode: Mode::Drift, source, principal, actions });
+            return Ok(Retry { kind: RunKind::RequestedCheck, source, principal, actions });
         }
         let principal = self.permitted(request, Action::Plan, estate)?;
-        let mode = if state.kind() == RunKind::Preview { Mode::Plan } else { Mode::Deploy };
-        let actions = self.permitted_options(request, estate, mode, &state.request.options)?;
+        let kind =
+            if state.kind().is_preview() { RunKind::RequestedPreview } else { RunKind::Submitted };
+        let actions = self.permitted_options(request, estate, kind, &state.request.options)?;
         // The person who chose the options could approve a retry by someone else that has become a
         // rollback.
-        if mode == Mode::Deploy
+        if kind == RunKind::Submitted
             && !state.request.options.is_empty()
             && matches!(&state.request.author, Author::Principal(author) if author != principal)
         {
@@ -132,18 +132,18 @@ impl Api<'_> {
                 }
                 state.request.source.clone()
             }
-            (RunSource::Commit(_), _) if mode == Mode::Plan => {
+            _ if state.kind() == RunKind::Preview => {
                 let reason = "it previews a pull request; comment `plumb plan` there";
                 return Err(refusal(state, reason));
             }
             _ if state.request.wants_applied_commit => self.branch(estate)?,
             // Retry the same commit, because the branch may have moved since.
-            (_, Some(commit)) if mode == Mode::Deploy => {
+            (_, Some(commit)) if kind == RunKind::Submitted => {
                 self.revision(estate, RevisionName::Hash(commit.sha.clone()))?
             }
             (source, _) => source.clone(),
         };
-        Ok(Retry { mode, source, principal, actions })
+        Ok(Retry { kind, source, principal, actions })
     }
 
     /// The ID of a run's retry is deterministic, so two requests start one run. A further ID is

@@ -11,6 +11,7 @@ use run_control::order::Graph;
 use run_model::branch_log::BranchLog;
 use run_model::deployment::Action;
 use run_model::ids::{derived_id, is_commit_prefix};
+use run_model::kind::RunKind;
 use run_model::ledger::{Ledger, OpenRun};
 use run_model::reference::{EstateReference, Mode};
 use run_model::rollback::Rollback;
@@ -215,7 +216,7 @@ impl Rollbacks<'_> {
         let source = api.revision(estate, RevisionName::Hash(history.commit.clone()))?;
         let commit = branch.commit(history.commit.clone());
         let tally = TallyId::for_commit(&commit, Mode::Deploy);
-        let mut origin = api.new_origin(run, estate.clone(), Mode::Deploy, source, principal);
+        let mut origin = api.new_origin(run, estate.clone(), RunKind::Submitted, source, principal);
         // The log has the commit, and `fetch` checks again that it is on the branch.
         origin.commit = Some(commit);
         let facts = origin.facts();

@@ -10,9 +10,10 @@ use engine_model::environment::identifiers::{Principal, RunId};
 use run_model::approvers::Occasion;
 use run_model::deployment::Action;
 use run_model::ids::derived_id;
+use run_model::kind::RunKind;
 use run_model::options::RunOptions;
 use run_model::origin::Origin;
-use run_model::reference::{EstateReference, Mode};
+use run_model::reference::EstateReference;
 use run_model::run::StoredRun;
 use run_model::run_facts::{RunFacts, Trigger};
 use run_model::source::{Revision, RevisionName, RunSource};
@@ -54,9 +55,9 @@ impl Api<'_> {
         let estate = named(&body.estate)?;
         let principal = self.permitted(request, Action::Plan, &estate)?;
         let options = body.options()?;
-        let mode =
-            if body.apply || options.unresolved().is_some() { Mode::Deploy } else { Mode::Plan };
-        let actions = self.permitted_options(request, &estate, mode, &options)?;
+        let applies = body.apply || options.unresolved().is_some();
+        let kind = if applies { RunKind::Submitted } else { RunKind::RequestedPreview };
+        let actions = self.permitted_options(request, &estate, kind, &options)?;
         let too_long = |author: &String| author.len() > MAX_NAME_BYTES;
         if body.authors.len() > MAX_AUTHORS || body.authors.iter().any(too_long) {
             let problem = format!(
@@ -66,7 +67,7 @@ impl Api<'_> {
         }
         let run = self.run_of_request(request, &estate, body.request.as_deref())?;
         let source = self.source(request, &estate, &body, &options).await?;
-        let mut origin = self.new_origin(run, estate, mode, source, principal);
+        let mut origin = self.new_origin(run, estate, kind, source, principal);
         origin.authors = body.authors;
         origin.options = options;
         origin.wants_applied_commit = body.at_applied_commit;
@@ -92,7 +93,7 @@ impl Api<'_> {
         };
         let run = self.run_of_request(request, &estate, body.request.as_deref())?;
         let source = self.branch(&estate)?;
-        let origin = self.new_origin(run, estate, Mode::Drift, source, principal);
+        let origin = self.new_origin(run, estate, RunKind::RequestedCheck, source, principal);
         let state = self.begin(origin, principal, &[Action::Drift]).await?;
         Ok(started_response(request, "../../", &state))
     }
@@ -102,12 +103,12 @@ impl Api<'_> {
         &self,
         request: &ApiRequest,
         estate: &EstateReference,
-        mode: Mode,
+        kind: RunKind,
         options: &RunOptions,
     ) -> Result<Vec<Action>, ApiError> {
         let mut actions = options.actions();
         // A plan from an empty state needs no permission if it is never applied.
-        actions.retain(|action| *action != Action::NewEstate || mode != Mode::Plan);
+        actions.retain(|action| *action != Action::NewEstate || !kind.is_preview());
         for action in &actions {
             self.permitted(request, *action, estate)?;
         }
@@ -171,7 +172,7 @@ impl Api<'_> {
         &self,
         run: RunId,
         estate: EstateReference,
-        mode: Mode,
+        kind: RunKind,
         source: RunSource,
         principal: &Principal,
     ) -> Origin {
@@ -180,7 +181,7 @@ impl Api<'_> {
         let new = NewRun {
             run,
             estate,
-            mode,
+            kind,
             source,
             before: None,
             author,
@@ -200,7 +201,7 @@ impl Api<'_> {
     ) -> Result<StoredRun, ApiError> {
         let is_other = |state: &StoredRun| {
             let stored = state.unverified_request();
-            (stored.mode, &stored.source) != (origin.mode, &origin.source)
+            (stored.kind(), &stored.source) != (origin.kind(), &origin.source)
                 || !stored.options.came_from(&origin.options)
         };
         let conflict = || ApiError::OtherRequest { run: origin.run.to_string() };

@@ -57,7 +57,7 @@ impl Api<'_> {
         let estate = named(ESTATE)?;
         let source = RunSource::Bundle(self.keep_archive(&estate, source_archive()?).await?);
         let run = self.new_run_id(request);
-        let mut origin = self.new_origin(run, estate, stage.mode(), source, principal);
+        let mut origin = self.new_origin(run, estate, stage.kind(), source, principal);
         origin.options = stage.options();
         let state = self.begin(origin, principal, &[]).await?;
         Ok(ApiResponse::json(202, &Started { run: state.id.to_string() }))

@@ -12,6 +12,7 @@ use project_settings::secrets::Secret;
 use run_control::order::{Received, ReconcileRequest, RunsRequest, Starter};
 use run_model::author::Author;
 use run_model::ids::derived_id;
+use run_model::kind::RunKind;
 use run_model::reference::Mode;
 use run_model::source::{Revision, RevisionName, RunSource};
 use run_model::state::NewRun;
@@ -176,7 +177,7 @@ fn new_drift_check(
     Ok(NewRun {
         run: derived_id(&[repository, time, name, &Mode::Drift.to_string()]),
         estate: named(name)?,
-        mode: Mode::Drift,
+        kind: RunKind::ScheduledCheck,
         source: RunSource::Revision(revision),
         before: None,
         author: Author::Schedule,

@@ -8,7 +8,6 @@ use run_model::deployment::Deployment;
 use run_model::earlier_commits::EarlierCommits;
 use run_model::hold::{HoldReason, HoldReasons};
 use run_model::host_error::RepositoryError;
-use run_model::kind::RunKind;
 use run_model::ledger::Ledger;
 use run_model::origin::Origin;
 use run_model::source::{Commit, RevisionName, RunSource};
@@ -193,7 +192,7 @@ pub(crate) async fn record_archive(
 
 async fn is_on_branch(step: &Step<'_>, repositories: &dyn Repositories) -> Result<bool, StepError> {
     let origin = step.origin()?;
-    let plan_only = origin.kind() == RunKind::Preview;
+    let plan_only = origin.kind().is_preview();
     Ok(match &origin.source {
         RunSource::Bundle(_) => false,
         // Resolving the revision has already refused any commit that is not on the branch, except

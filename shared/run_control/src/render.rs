@@ -22,7 +22,6 @@ use engine_model::saved_plan::{
 };
 use ownership::Ownership;
 use run_model::codes::NOT_ENABLED;
-use run_model::kind::RunKind;
 use run_model::ledger;
 use run_model::origin::OriginError;
 use run_model::reference::{Answer, Invocation, Mode, PlanReference, RunReference};
@@ -83,7 +82,7 @@ pub async fn render(
     hosts: Option<&RepositoryHosts>,
 ) -> Result<Rendered, StepError> {
     let mut is_new_and_short = false;
-    let answer = step(environment, Invocation { run }, async |step| match step.origin()?.mode {
+    let answer = step(environment, Invocation { run }, async |step| match step.origin()?.mode() {
         Mode::Plan => render_preview(step, &response).await,
         Mode::Deploy => {
             let plan = PlanReference::deserialize(&response["run"]["plan"])
@@ -324,7 +323,7 @@ async fn rendering(
     let view = views::shown_plan::view(&masked, &plan.bundle);
     let commands = PlannedCommands::from_plan(plan);
     let mut output = StepOutput::default().with_plan(&view)?.with_commands(&commands);
-    if step.state.kind() != RunKind::Preview {
+    if !step.state.kind().is_preview() {
         output = output.saved(plan);
     }
     let (mut text, part) = output.into_parts();

@@ -1,12 +1,11 @@
 //! Derives the [`Headline`] of a run from its request.
 
 use crate::author::{Author, short_name};
+use crate::kind::RunKind;
 use crate::order::Reason;
 use crate::origin::Origin;
-use crate::reference::Mode;
 use crate::run_changes::ChangeList;
 use crate::source::{RevisionName, RunSource};
-use crate::trigger::DriftTrigger;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use views::headline::Headline;
@@ -32,7 +31,7 @@ pub enum Subject {
 }
 
 pub fn subject(origin: &Origin) -> Subject {
-    let is_after_outputs = origin.mode != Mode::Plan
+    let is_after_outputs = !origin.kind().is_preview()
         && origin.cause.as_ref().is_some_and(|cause| cause.reason == Reason::OutputsChanged);
     let own = origin.commit.as_ref().map(|commit| &commit.sha);
     let Some(changes) = &origin.changes else {
@@ -65,7 +64,7 @@ pub fn headline(origin: &Origin) -> Headline {
     if parts.is_empty() {
         parts.push(source(origin));
     }
-    let prefix = if origin.mode == Mode::Plan { "Preview: " } else { "" };
+    let prefix = if origin.kind().is_preview() { "Preview: " } else { "" };
     Headline {
         what: plain_line(&format!("{prefix}{}", parts.join(": ")), MAX_PART_LENGTH),
         who: plain_line(&who(origin), MAX_PART_LENGTH),
@@ -99,9 +98,9 @@ fn operation(origin: &Origin) -> Option<String> {
     let options = &origin.options;
     let targets = listed(&options.targets, 1);
     let scope = targets.as_deref().unwrap_or("the whole estate");
-    Some(if origin.mode == Mode::Drift {
+    Some(if origin.kind().is_check() {
         format!("Drift check of {scope}")
-    } else if origin.trigger == Some(DriftTrigger::AutoRevert) {
+    } else if origin.kind() == RunKind::AutomaticRevert {
         format!("Automatic revert of drift in {scope}")
     } else if options.destroy {
         format!("Destroy {scope}")
@@ -147,7 +146,7 @@ fn caution(origin: &Origin) -> Option<&'static str> {
         (origin.options.destroy, "destroy"),
         (origin.rollback.is_some(), "rollback"),
         (origin.options.dismiss.is_some(), "dismissal"),
-        (origin.trigger == Some(DriftTrigger::AutoRevert), "automatic revert"),
+        (origin.kind() == RunKind::AutomaticRevert, "automatic revert"),
     ];
     candidates.into_iter().find_map(|(holds, name)| holds.then_some(name))
 }
@@ -155,11 +154,11 @@ fn caution(origin: &Origin) -> Option<&'static str> {
 fn who(origin: &Origin) -> String {
     let authors = applied_changes(origin).map(ChangeList::authors).unwrap_or_default();
     let people: BTreeSet<&str> = match &origin.author {
-        _ if origin.trigger.is_some() => BTreeSet::new(),
+        _ if origin.kind().has_chosen_targets() => BTreeSet::new(),
         Author::Principal(principal) => [short_name(principal.as_str())].into(),
         _ if !authors.is_empty() => authors,
         Author::Login(_) => origin.logins().collect(),
-        Author::Schedule if origin.mode == Mode::Drift => BTreeSet::new(),
+        Author::Schedule if origin.kind().is_check() => BTreeSet::new(),
         // The schedule has only found a push whose webhook was lost.
         Author::Schedule => origin.logins().chain(origin.commit_author.as_deref()).collect(),
     };

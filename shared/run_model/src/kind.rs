@@ -1,5 +1,10 @@
-//! The kinds of runs. [`Origin::kind`](crate::origin::Origin::kind) decides which a run is.
+//! Why a run exists.
+//!
+//! The code that creates a run chooses its kind, which is stored in the run's origin and never
+//! changes. Do not infer it from the run's source or author.
 
+use crate::reference::Mode;
+use crate::trigger::DriftTrigger;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -7,14 +12,21 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum RunKind {
-    /// Only plans, for a pull request or a request.
+    /// Only plans, for a pull request or a merge group.
+    #[schemars(description = "Only plans, for a pull request or a request.")]
     Preview,
+    /// Only plans, on request.
+    #[schemars(skip)]
+    RequestedPreview,
     /// Plans and applies a commit that was pushed to the estate's branch.
     Push,
     /// Plans and applies on request.
     Submitted,
     /// Plans and applies because of another run, such as one that changed an upstream output.
     FollowUp,
+    /// Plans and applies a person's request again, because its plan was stale.
+    #[schemars(skip)]
+    RepeatedRequest,
     /// Applies the plan of an earlier run.
     SavedPlan,
     /// Reverts drift findings.
@@ -29,17 +41,61 @@ pub enum RunKind {
     RepairCheck,
 }
 
+impl From<DriftTrigger> for RunKind {
+    fn from(trigger: DriftTrigger) -> RunKind {
+        match trigger {
+            DriftTrigger::Events => RunKind::EventCheck,
+            DriftTrigger::Repair => RunKind::RepairCheck,
+            DriftTrigger::AutoRevert => RunKind::AutomaticRevert,
+        }
+    }
+}
+
 impl RunKind {
+    /// The steps that the run goes through.
+    pub fn mode(self) -> Mode {
+        use RunKind::*;
+        match self {
+            Preview | RequestedPreview => Mode::Plan,
+            Push | Submitted | FollowUp | RepeatedRequest | AutomaticRevert => Mode::Deploy,
+            SavedPlan => Mode::Apply,
+            ScheduledCheck | RequestedCheck | EventCheck | RepairCheck => Mode::Drift,
+        }
+    }
+
+    /// The `kind` that the API shows, which makes fewer distinctions.
+    #[must_use]
+    pub fn shown(self) -> RunKind {
+        match self {
+            RunKind::RequestedPreview => RunKind::Preview,
+            RunKind::RepeatedRequest => RunKind::FollowUp,
+            other => other,
+        }
+    }
+
+    /// The `trigger` that the API and notifications show.
+    pub fn drift_trigger(self) -> Option<DriftTrigger> {
+        match self {
+            RunKind::EventCheck => Some(DriftTrigger::Events),
+            RunKind::RepairCheck => Some(DriftTrigger::Repair),
+            RunKind::AutomaticRevert => Some(DriftTrigger::AutoRevert),
+            _ => None,
+        }
+    }
+
+    /// Whether the run only plans.
+    pub fn is_preview(self) -> bool {
+        self.mode() == Mode::Plan
+    }
+
     /// Whether the run checks for drift.
     pub fn is_check(self) -> bool {
-        use RunKind::{EventCheck, RepairCheck, RequestedCheck, ScheduledCheck};
-        matches!(self, ScheduledCheck | RequestedCheck | EventCheck | RepairCheck)
+        self.mode() == Mode::Drift
     }
 
     /// Whether the run makes a plan in order to apply it.
     pub fn plans_and_applies(self) -> bool {
-        use RunKind::{AutomaticRevert, FollowUp, Push, Submitted};
-        matches!(self, Push | Submitted | FollowUp | AutomaticRevert)
+        self.mode() == Mode::Deploy
     }
 
     /// Whether the run applies a plan: its own, or that of an earlier run.
@@ -49,6 +105,6 @@ impl RunKind {
 
     /// Whether the deployment started the run for drift, and chose its targets.
     pub fn has_chosen_targets(self) -> bool {
-        matches!(self, RunKind::EventCheck | RunKind::RepairCheck | RunKind::AutomaticRevert)
+        self.drift_trigger().is_some()
     }
 }

@@ -9,7 +9,6 @@ use crate::run_changes::RunChanges;
 use crate::source::Commit;
 use crate::status::Status;
 use crate::title::Title;
-use crate::trigger::DriftTrigger;
 use crate::upgrade::{RollbackTitle, SupersededRuns};
 use crate::used_outputs::UsedOutputs;
 use engine_model::environment::identifiers::RunId;
@@ -25,9 +24,6 @@ pub struct RunOrder {
     /// Why the deployment started the run by itself.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cause: Option<Cause>,
-    /// Set if the deployment started the run for drift.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub trigger: Option<DriftTrigger>,
     /// For a rollback, the newer commit whose changes it undoes. This is an untrusted copy of the
     /// field in [`Origin`](crate::origin::Origin).
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -19,23 +19,23 @@ use crate::run_facts::{RunFacts, Scope, Trigger};
 use crate::source::{Commit, RunSource};
 use crate::state::{NewRun, previous_commit};
 use crate::title::Title;
-use crate::trigger::DriftTrigger;
-use crate::upgrade::RollbackTitle;
+use crate::upgrade::{self, RollbackTitle};
 use engine_model::environment::identifiers::{Principal, RunId};
 use engine_model::saved_plan::SavedPlan;
 use project_settings::Approvals;
-use serde::{Deserialize, Serialize};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use values::remedy::Remedy;
 
 /// The trusted facts about a run. Unknown fields are refused, because they may restrict the run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, remote = "Self")]
 pub struct Origin {
     pub run: RunId,
     pub estate: EstateReference,
-    /// Its purpose.
-    pub mode: Mode,
+    pub(crate) kind: RunKind,
     /// The source, as requested.
     pub source: RunSource,
     /// The commit that its push followed.
@@ -97,9 +97,6 @@ pub struct Origin {
     /// Why the deployment started the run by itself, if it did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<Cause>,
-    /// Set if the deployment started the run for drift.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub trigger: Option<DriftTrigger>,
     /// For a destroy or a rollback, the estates that `fetch` found downstream.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub downstream: BTreeSet<EstateReference>,
@@ -119,9 +116,6 @@ pub struct Origin {
     /// approval is refused, so that the approver sees it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_new_objection: bool,
-    /// Whether it repeats the stale plan of a run that a person has submitted.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub repeats_request: bool,
     /// Whether `fetch` still has to replace the commit with the latest one of its pull request.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub wants_latest_commit: bool,
@@ -143,6 +137,19 @@ pub struct Origin {
     /// Which commits the earlier stages lack. Set once the run stops waiting for those stages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub promotion: Option<Promotion>,
+}
+
+impl Serialize for Origin {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        Origin::serialize(self, to)
+    }
+}
+
+impl<'de> Deserialize<'de> for Origin {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Origin, D::Error> {
+        let record = upgrade::with_kind(Value::deserialize(from)?);
+        record.and_then(Origin::deserialize).map_err(D::Error::custom)
+    }
 }
 
 /// A step was asked to do something that the run's recorded request (its [`Origin`]) does not
@@ -187,7 +194,7 @@ impl Origin {
         Origin {
             run: new.run.clone(),
             estate: new.estate.clone(),
-            mode: new.mode,
+            kind: new.kind,
             source: new.source.clone(),
             before: new.before.clone(),
             author: new.author.clone(),
@@ -217,7 +224,6 @@ impl Origin {
             hold: HoldReasons::default(),
             overruled_hold: HoldReasons::default(),
             has_new_objection: false,
-            repeats_request: false,
             planned_by: None,
             wants_latest_commit: false,
             wants_applied_commit: false,
@@ -226,24 +232,16 @@ impl Origin {
             promotion: None,
             stopped_by: None,
             cause: None,
-            trigger: None,
         }
     }
 
-    /// What the run is for, and what has started it.
+    /// Why the run exists.
     pub fn kind(&self) -> RunKind {
-        match (self.trigger, self.mode) {
-            (Some(DriftTrigger::Events), _) => RunKind::EventCheck,
-            (Some(DriftTrigger::Repair), _) => RunKind::RepairCheck,
-            (Some(DriftTrigger::AutoRevert), _) => RunKind::AutomaticRevert,
-            (None, Mode::Plan) => RunKind::Preview,
-            (None, Mode::Apply) => RunKind::SavedPlan,
-            (None, Mode::Drift) if self.author == Author::Schedule => RunKind::ScheduledCheck,
-            (None, Mode::Drift) => RunKind::RequestedCheck,
-            (None, Mode::Deploy) if self.cause.is_some() => RunKind::FollowUp,
-            (None, Mode::Deploy) if matches!(self.source, RunSource::Commit(_)) => RunKind::Push,
-            (None, Mode::Deploy) => RunKind::Submitted,
-        }
+        self.kind
+    }
+
+    pub fn mode(&self) -> Mode {
+        self.kind.mode()
     }
 
     /// The rollout of a run that plans its whole estate.
@@ -257,7 +255,7 @@ impl Origin {
 
     /// The commit, if the run previews a pull request or a merge group.
     pub fn proposed_commit(&self) -> Option<&Commit> {
-        match (self.kind(), &self.source) {
+        match (self.kind, &self.source) {
             (RunKind::Preview, RunSource::Commit(commit)) if self.options.is_empty() => {
                 Some(commit)
             }
@@ -289,7 +287,7 @@ impl Origin {
 
     /// The pusher and the authors of the push that the run is for, or that it retries.
     pub fn pushed_by(&self) -> BTreeSet<String> {
-        match (self.kind(), &self.retried) {
+        match (self.kind, &self.retried) {
             (RunKind::Push, _) => self.logins().map(str::to_owned).collect(),
             (RunKind::Submitted, Some(retried)) => retried.pushed_by.clone(),
             _ => BTreeSet::new(),
@@ -301,14 +299,13 @@ impl Origin {
     pub fn applying(&self, run: RunId, plan: PlanReference, requested: i64) -> Origin {
         Origin {
             run,
-            mode: Mode::Apply,
+            kind: RunKind::SavedPlan,
             source: self.commit.clone().map_or_else(|| self.source.clone(), RunSource::Commit),
             before: None,
             requested,
             plan: Some(plan),
             planned_by: Some(self.facts().planner().clone()),
             cause: None,
-            trigger: None,
             stopped_by: None,
             ..self.clone()
         }
@@ -327,7 +324,7 @@ impl Origin {
 
     /// Whether a person has asked for this very run.
     pub fn is_requested(&self) -> bool {
-        matches!(self.kind(), RunKind::Submitted | RunKind::SavedPlan)
+        matches!(self.kind, RunKind::Submitted | RunKind::SavedPlan)
     }
 
     /// Whether the run may remove what estates downstream still use, because no pull request has
@@ -343,7 +340,7 @@ impl Origin {
 
     /// Whether it is the automatic run that gives changed outputs to a rolled-back estate.
     pub fn brings_outputs_to_applied_commit(&self) -> bool {
-        self.kind() == RunKind::FollowUp && self.wants_applied_commit && !self.repeats_request
+        self.kind == RunKind::FollowUp && self.wants_applied_commit
     }
 
     /// The run as its estate's ledger sees it.
@@ -354,10 +351,10 @@ impl Origin {
             options if options.is_partial() => Scope::Partial,
             _ => Scope::FullWithOptions,
         };
-        let trigger = match (self.kind(), self.cause.as_ref().map(|cause| cause.reason)) {
+        let trigger = match (self.kind, self.cause.as_ref().map(|cause| cause.reason)) {
             (RunKind::Submitted, _) => Trigger::Request,
             (RunKind::SavedPlan, _) => Trigger::SavedPlan,
-            (RunKind::FollowUp, _) if self.repeats_request => Trigger::RepeatedRequest,
+            (RunKind::RepeatedRequest, _) => Trigger::RepeatedRequest,
             _ if self.brings_outputs_to_applied_commit() => Trigger::Upstream,
             (RunKind::FollowUp, Some(Reason::Stale)) => Trigger::Repetition,
             (RunKind::FollowUp, _) => Trigger::Upstream,
@@ -401,7 +398,7 @@ impl Origin {
     /// must be on the estate's branch. An upload, which needs the `upload` permission, must not
     /// belong to a plan-only run.
     pub fn check_trusted_source(&self) -> Result<(), OriginError> {
-        let upload = matches!(self.source, RunSource::Bundle(_)) && self.mode != Mode::Plan;
+        let upload = matches!(self.source, RunSource::Bundle(_)) && !self.kind.is_preview();
         if self.on_branch || upload { Ok(()) } else { Err(OriginError::OffBranch) }
     }
 
@@ -411,7 +408,7 @@ impl Origin {
         reference: &PlanReference,
         plan: &SavedPlan,
     ) -> Result<(), OriginError> {
-        match self.mode {
+        match self.mode() {
             Mode::Deploy => {}
             Mode::Apply => require(self.plan.as_ref() == Some(reference), "plan")?,
             mode @ (Mode::Plan | Mode::Drift) => return Err(OriginError::PlanOnly { mode }),

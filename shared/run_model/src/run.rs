@@ -98,7 +98,7 @@ impl<R: AnyRequest> Run<R> {
         RunReference {
             run: self.id.clone(),
             estate: self.estate.clone(),
-            mode: self.unverified_request().mode,
+            mode: self.unverified_request().mode(),
             bundle: self.progress.bundle.clone(),
             plan: self.progress.plan.clone(),
         }

@@ -5,16 +5,20 @@
 use crate::artifact::ArtifactReference;
 use crate::author::Author;
 use crate::counts::{ChangeCounts, RecordChanges};
+use crate::kind::RunKind;
 use crate::options::RunOptions;
 use crate::order::RunOrder;
 use crate::person::PlanAuthors;
 use crate::progress::ProgressLog;
-use crate::reference::{EstateReference, Mode, PlanReference, RunReference};
+use crate::reference::{EstateReference, PlanReference, RunReference};
 use crate::runner::StepLocation;
 use crate::source::{Commit, RunSource};
 use crate::status::Status;
+use crate::upgrade;
 use engine_model::environment::identifiers::{Principal, RunId, WriteId};
-use serde::{Deserialize, Serialize};
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::Value;
 use std::collections::BTreeSet;
 
 /// The version of the record format.
@@ -25,13 +29,13 @@ pub const BEGINS_WITHIN: i64 = 24 * 60 * 60;
 
 /// The state of a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self")]
 pub struct RunState {
     pub format: u32,
     pub(crate) write_id: WriteId,
     pub run: RunId,
     pub estate: EstateReference,
-    /// Its purpose.
-    pub mode: Mode,
+    pub kind: RunKind,
     /// The source of its configuration.
     pub source: RunSource,
     /// The commit to which `fetch` resolved a revision. It does not change if the ref moves.
@@ -112,6 +116,19 @@ pub struct RunState {
     pub order: RunOrder,
 }
 
+impl Serialize for RunState {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        RunState::serialize(self, to)
+    }
+}
+
+impl<'de> Deserialize<'de> for RunState {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<RunState, D::Error> {
+        let record = upgrade::with_kind(Value::deserialize(from)?);
+        record.and_then(RunState::deserialize).map_err(D::Error::custom)
+    }
+}
+
 impl RunState {
     /// Fails if the state was stored in a format that this version cannot read.
     pub fn check_format(&self) -> Result<(), String> {
@@ -138,8 +155,7 @@ impl RunState {
 pub struct NewRun {
     pub run: RunId,
     pub estate: EstateReference,
-    /// Its purpose.
-    pub mode: Mode,
+    pub kind: RunKind,
     /// The source of its configuration.
     pub source: RunSource,
     /// The branch's head before the push.
@@ -160,7 +176,7 @@ impl NewRun {
         RunReference {
             run: self.run.clone(),
             estate: self.estate.clone(),
-            mode: self.mode,
+            mode: self.kind.mode(),
             bundle: self.bundle.clone(),
             plan: self.plan.clone(),
         }

@@ -1,10 +1,8 @@
-//! The kinds of runs that the deployment starts for drift by itself.
+//! The runs that the deployment starts for drift by itself, as the API and journals name them.
 //!
-//! A run's trigger is stored in its trusted `Origin`, and no request can set it. Do not identify
-//! such a run by its author: a principal may have the same name.
+//! Identify such a run by its kind, and not by its author: a principal may have the same name.
 
 use crate::author::Author;
-use crate::reference::Mode;
 use engine_model::environment::identifiers::Principal;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -33,12 +31,5 @@ impl DriftTrigger {
 
     pub fn author(self) -> Author {
         Author::Principal(self.principal())
-    }
-
-    pub fn mode(self) -> Mode {
-        match self {
-            DriftTrigger::Events | DriftTrigger::Repair => Mode::Drift,
-            DriftTrigger::AutoRevert => Mode::Deploy,
-        }
     }
 }

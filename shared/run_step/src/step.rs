@@ -25,12 +25,11 @@ use run_model::advice;
 use run_model::artifact::ArtifactReference;
 use run_model::author::Author;
 use run_model::deployment::{AccessTable, DeployedEstate, Deployment};
+use run_model::kind::RunKind;
 use run_model::options::RunOptions;
 use run_model::origin::{Origin, OriginError};
 use run_model::progress::ProgressLog;
-use run_model::reference::{
-    Answer, EstateReference, Invocation, Mode, PlanReference, RunReference,
-};
+use run_model::reference::{Answer, EstateReference, Invocation, PlanReference, RunReference};
 use run_model::run::lifecycle::{self, Event};
 use run_model::run::{Run, StoredRun};
 use run_model::runner::StepLocation;
@@ -88,14 +87,13 @@ impl<'a> Step<'a> {
         stores: Stores,
         (estate, source): (EstateReference, RunSource),
     ) -> Result<Step<'a>, StepError> {
-        // Use the drift mode, because it fetches exactly the given source and ignores the ledger
+        // Use a drift check, because it fetches exactly the given source and ignores the ledger
         // and the changed paths.
         let run = RunId::new(&*environment.random);
-        let mode = Mode::Drift;
         let new = NewRun {
-            run: run.clone(),
-            estate: estate.clone(),
-            mode,
+            run,
+            estate,
+            kind: RunKind::ScheduledCheck,
             source,
             before: None,
             author: Author::Schedule,
@@ -104,8 +102,7 @@ impl<'a> Step<'a> {
             plan: None,
         };
         states.begin_run(states.new_origin(&new)).await?;
-        let run = RunReference { run, estate, mode, bundle: None, plan: None };
-        let call = StepCall { run, draft: None };
+        let call = StepCall { run: new.reference(), draft: None };
         open_in(environment, states, call, async { Ok(stores) }).await
     }
 }
@@ -398,7 +395,7 @@ async fn attempt<'a>(
     step: &mut Step<'a>,
     work: impl AsyncFnOnce(&mut Step<'a>) -> Result<Answer, StepError>,
 ) -> Result<Answer, StepError> {
-    if step.state.origin().is_some_and(|origin| origin.mode != step.run.mode) {
+    if step.state.origin().is_some_and(|origin| origin.mode() != step.run.mode) {
         return Err(OriginError::Mismatch { what: "invocation's mode" }.into());
     }
     refuse_stopped(&step.state)?;

@@ -4,7 +4,6 @@ use crate::ledger::branch::Branch;
 use crate::states::{RunStateError, RunStates};
 use run_model::author::Author;
 use run_model::ids::repetition_of;
-use run_model::reference::Mode;
 use run_model::run::StoredRun;
 use run_model::source::RunSource;
 use run_model::state::NewRun;
@@ -32,7 +31,7 @@ impl RunStates {
 
     /// Whether a push that has had a run needs another, unlike a repeated delivery.
     async fn has_happened_again(&self, push: &NewRun) -> Result<bool, RunStateError> {
-        let (RunSource::Commit(commit), Mode::Deploy) = (&push.source, push.mode) else {
+        let RunSource::Commit(commit) = &push.source else {
             return Ok(false);
         };
         // The deployment has just found that the estate is due.

@@ -14,7 +14,6 @@ use language::variables::Resolved;
 use providers::limited;
 use providers::limits::{CallLimits, RefreshConcurrency};
 use run_model::deployment::{Deployment, is_inside};
-use run_model::kind::RunKind;
 use run_step::environment::estate_inputs::EstateInputs;
 use run_step::environment::function::{OpenBundle, find_estate};
 use run_step::environment::path_lock;
@@ -96,7 +95,7 @@ impl Checkout {
     async fn move_to_own_directory(&mut self, step: &Step<'_>) -> Result<(), StepError> {
         let Some(local) = &step.environment.local else { return Ok(()) };
         let estate = &step.run.estate.0;
-        let kind = if step.state.kind() == RunKind::Preview { "previewed" } else { "prepared" };
+        let kind = if step.state.kind().is_preview() { "previewed" } else { "prepared" };
         let folder = local.scratch().join(kind).join(encode(estate.as_str()));
         self.turn = Some(path_lock::lock(&folder).await);
         #[expect(clippy::let_underscore_must_use, reason = "the move below then fails too")]

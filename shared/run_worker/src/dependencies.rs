@@ -11,7 +11,6 @@ use language::source::Sources;
 use project_settings::workspace::WorkspaceName;
 use project_settings::{EstateTable, Project};
 use run_model::deployment::{DeployedEstate, Deployment};
-use run_model::kind::RunKind;
 use run_model::reference::EstateReference;
 use run_step::environment::estate_inputs::EstateInputs;
 use run_step::environment::function::OpenBundle;
@@ -40,7 +39,7 @@ pub(crate) async fn record_read(
         draft.lock().0.dependencies.read = read;
         return Ok(false);
     }
-    if step.state.kind() == RunKind::Preview || read == step.state.progress.read {
+    if step.state.kind().is_preview() || read == step.state.progress.read {
         return Ok(false);
     }
     let awaited = step.state.progress.awaited.as_ref();

@@ -5,7 +5,6 @@ use engine_model::plan::Plan;
 use engine_model::plan::changes::Action;
 use engine_transaction::estate::{Estate, EstateReading};
 use handlers::plan::PlanOutcome;
-use run_model::kind::RunKind;
 use run_step::error::StepError;
 use run_step::output::StepOutput;
 use run_step::step::Step;
@@ -21,7 +20,7 @@ const REFRESH: i64 = 24 * 60 * 60;
 /// Publishes the estate's inventory after a plan. It reads the records again only if the published
 /// inventory may be out of date.
 pub(crate) async fn after_plan(step: &Step<'_>, estate: &Estate, outcome: &PlanOutcome) {
-    if step.state.kind() == RunKind::Preview || step.draft.is_some() {
+    if step.state.kind().is_preview() || step.draft.is_some() {
         return;
     }
     let (published, is_indexed, is_catalogued) = futures::join!(

@@ -5,7 +5,6 @@
 
 use crate::long_runner::restartable_step;
 use crate::plan;
-use run_model::kind::RunKind;
 use run_model::origin::OriginError;
 use run_model::reference::{Answer, Invocation};
 use run_model::runner::{Runner, StepAnswer, StepName};
@@ -48,7 +47,7 @@ pub async fn preview_on(
     let draft = Draft::default();
     let call = StepCall { run: invocation.run, draft: Some(draft.clone()) };
     let answer = restartable_step(environment, call, StepName::Plan, runner, async |step| {
-        if step.origin()?.kind() != RunKind::Preview {
+        if !step.origin()?.kind().is_preview() {
             return Err(OriginError::Mismatch { what: "function" }.into());
         }
         plan::make_plan(step, runner).await

@@ -8,7 +8,6 @@ use engine_transaction::estate::{Estate, EstateError, Excerpt};
 use language::diagnostics::Diagnostic;
 use records::Version;
 use run_model::deployment::Deployment;
-use run_model::kind::RunKind;
 use run_step::error::StepError;
 use run_step::step::Step;
 use run_store::keys;
@@ -24,7 +23,7 @@ pub(crate) async fn publish(
 ) -> Result<(), StepError> {
     let estate = &step.run.estate.0;
     let protected = step.environment.protected_estates();
-    if !protected.contains(estate) || step.state.kind() == RunKind::Preview {
+    if !protected.contains(estate) || step.state.kind().is_preview() {
         return Ok(());
     }
     let has_readers = deployment

@@ -14,7 +14,6 @@ use records::RecordStore;
 use run_model::codes::NOT_ENABLED;
 use run_model::kind::RunKind;
 use run_model::reference::Answer;
-use run_model::source::RunSource;
 use run_step::environment::function::FunctionEnvironmentError;
 use run_step::error::StepError;
 use run_step::output::StepOutput;
@@ -47,8 +46,7 @@ pub(crate) async fn conclude(step: &mut Step<'_>) -> Result<Answer, StepError> {
         run_model::toml_text::key(&estate)
     );
     // A person or script that has requested a plan must notice that there is none.
-    let is_submitted = matches!(step.state.kind(), RunKind::Submitted | RunKind::Preview)
-        && matches!(step.state.request.source, RunSource::Revision(_));
+    let is_submitted = matches!(step.state.kind(), RunKind::Submitted | RunKind::RequestedPreview);
     if is_submitted {
         return step.failed(NOT_ENABLED, StepOutput::error(format!("Error: {text}"))).await;
     }

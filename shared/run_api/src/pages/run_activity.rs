@@ -46,7 +46,7 @@ impl Api<'_> {
 
     fn run_control(&self, request: &ApiRequest, state: &Run) -> Option<OperationForm> {
         if is_retryable(state.status()) {
-            let description = match self.permitted_retry(request, state).ok()?.mode {
+            let description = match self.permitted_retry(request, state).ok()?.kind.mode() {
                 Mode::Drift => "Checks the branch for drift in a new run.",
                 Mode::Plan => "Plans again in a new run. Nothing is applied.",
                 _ if state.progress.blocked_by.is_some() => {

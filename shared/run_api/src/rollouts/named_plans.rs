@@ -84,7 +84,8 @@ impl Api<'_> {
             .commit()
             .map(|run_commit| Commit { sha: sha.to_ascii_lowercase(), ..run_commit.clone() });
         if !commit.is_some_and(|commit| {
-            TallyId::all_of(&run.request).contains(&TallyId::for_commit(&commit, run.request.mode))
+            TallyId::all_of(&run.request)
+                .contains(&TallyId::for_commit(&commit, run.request.mode()))
         }) {
             return Err(ApiError::Body(format!("run {id} is not part of this commit's rollout")));
         }

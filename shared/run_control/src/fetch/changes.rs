@@ -9,7 +9,7 @@ use run_model::host_error::{HostError, RepositoryError};
 use run_model::kind::RunKind;
 use run_model::ledger::Impact;
 use run_model::reference::Mode;
-use run_model::source::{Commit, RunSource};
+use run_model::source::Commit;
 use run_step::error::StepError;
 use run_step::logging::loggable;
 use run_step::step::Step;
@@ -72,7 +72,7 @@ impl<'a> History<'a> {
 }
 
 /// Whether the run is for a pull request or a merge group that does not affect its estate. Always
-/// `false` if a request or a schedule named the revision to plan ([`RunSource::Revision`]).
+/// `false` if a request or a schedule named the revision to plan.
 pub(super) async fn is_unrelated_proposal(
     step: &Step<'_>,
     repository: &dyn Repository,
@@ -104,7 +104,6 @@ pub(super) async fn is_unrelated_proposal(
 /// Whether the run previews a pull request or a merge group.
 pub(super) fn is_proposal(step: &Step<'_>) -> bool {
     step.state.kind() == RunKind::Preview
-        && matches!(step.state.request.source, RunSource::Commit(_))
 }
 
 /// The files that a pull request changes, if the host lists them all.

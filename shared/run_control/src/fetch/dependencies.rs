@@ -4,7 +4,6 @@
 use crate::order::previews::ProposedOrder;
 use crate::order::{self, Graph, OtherDeclarations};
 use engine_model::source::Source;
-use run_model::kind::RunKind;
 use run_model::used_outputs::UsedOutputs;
 use run_step::environment::function::OpenBundle;
 use run_step::error::StepError;
@@ -24,7 +23,7 @@ pub(super) async fn record_fetched(
     let tables = &bundle.estates;
     let requested = step.state.request.requested;
     let mut progress = step.state.progress.clone();
-    if step.origin()?.kind() != RunKind::Preview {
+    if !step.origin()?.kind().is_preview() {
         let is_rollback = step.origin()?.is_submitted_rollback();
         let others = if is_rollback { OtherDeclarations::Kept } else { OtherDeclarations::Dropped };
         order::record_declared(&step.states, &deployment, &commit, tables, requested, others)

@@ -4,7 +4,6 @@
 use super::cache;
 use super::changes::unless_permanent_failure;
 use run_model::codes::SUPERSEDED;
-use run_model::kind::RunKind;
 use run_model::reference::Answer;
 use run_model::source::Commit;
 use run_step::error::StepError;
@@ -20,7 +19,7 @@ pub(super) async fn supersede(
     commit: &Commit,
 ) -> Result<Option<Answer>, StepError> {
     // A run that a comment has requested looks up the head itself.
-    let is_delivered = step.state.kind() == RunKind::Preview && !step.origin()?.wants_latest_commit;
+    let is_delivered = step.state.kind().is_preview() && !step.origin()?.wants_latest_commit;
     if !is_delivered {
         return Ok(None);
     }

@@ -13,7 +13,6 @@ use super::{cache, download, three_way};
 use crate::examining::Examiner;
 use crate::notify::review_rules;
 use modules::bundle::BundleFiles;
-use run_model::kind::RunKind;
 use run_model::ledger::Event;
 use run_model::origin::Origin;
 use run_model::preview_basis::{NotMerged, PreviewBasis};
@@ -41,7 +40,7 @@ pub(super) async fn files_to_plan(
     repository: &dyn Repository,
     commit: &Commit,
 ) -> Result<((BundleFiles, Links), String), StepError> {
-    if step.state.kind() == RunKind::Preview
+    if step.state.kind().is_preview()
         && let Some(number) = commit.pull_request
         && step.origin()?.preview_basis.is_none()
         && let Some(basis) = choose(&History::new(step, repository, commit).await?, number).await?

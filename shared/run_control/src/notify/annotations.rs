@@ -6,7 +6,6 @@ use run_model::advice::audience;
 use run_model::counts::PlanCounts;
 use run_model::explanation::obstacle;
 use run_model::hold_notice::HoldNotice;
-use run_model::kind::RunKind;
 use run_model::order::{Cause, Reason};
 use run_model::reference::EstateReference;
 use run_model::run::Run;
@@ -112,7 +111,7 @@ pub fn hold_of_plan(state: &Run) -> Option<HoldNotice> {
 
 fn hold_warning(state: &Run) -> Option<String> {
     let origin = state.origin()?;
-    if state.kind() == RunKind::Preview {
+    if state.kind().is_preview() {
         // The hold's exit would apply the branch, which this plan does not show.
         let HoldNotice { cause, exit } = hold_of_plan(state)?;
         let target = origin.overruled_hold.rolled_back_to();

@@ -52,7 +52,7 @@ fn time(seconds: i64) -> String {
 }
 
 fn facts(state: &Run, approval: Option<&Approval>) -> Vec<Fact> {
-    let mut facts = vec![Fact::new("Purpose", purpose(state.request.mode))];
+    let mut facts = vec![Fact::new("Purpose", purpose(state.request.mode()))];
     facts.push(match &state.request.author {
         Author::Login(login) => Fact::code("Changed by", login),
         Author::Principal(principal) => Fact::code("Requested by", principal.as_str()),
@@ -267,7 +267,7 @@ fn path(state: &Run, approval: Option<&Approval>, report: &RunReport) -> Vec<Pat
     let plan_summary = report.plan.as_ref().map(summary_line).unwrap_or_default();
     let by_author = state.request.author.principal().to_string();
     let requested = ("Requested", true, by_author);
-    let steps = match state.request.mode {
+    let steps = match state.request.mode() {
         Mode::Plan => vec![requested, ("Planned", planned, plan_summary)],
         Mode::Drift => {
             vec![requested, ("Compared", planned, plan_summary)]

@@ -5,9 +5,10 @@ use super::comment::status_line;
 use run_model::codes::UNTOUCHED;
 use run_model::deployment::Deployment;
 use run_model::host_error::{HostError, HostErrorKind};
+use run_model::kind::RunKind;
 use run_model::reference::{EstateReference, Mode};
 use run_model::run::Run;
-use run_model::source::{Commit, RunSource};
+use run_model::source::Commit;
 use serde::{Deserialize, Serialize};
 use vcs::host::RepositoryHost;
 use vcs::repository::CommitState;
@@ -35,8 +36,8 @@ pub(super) enum StatusKind {
 
 impl StatusKind {
     pub(super) fn for_run(state: &Run) -> StatusKind {
-        match (state.request.mode, &state.request.source) {
-            (Mode::Plan, RunSource::Revision(_) | RunSource::Bundle(_)) => StatusKind::Plan,
+        match state.kind() {
+            RunKind::RequestedPreview => StatusKind::Plan,
             _ if !state.request.options.is_empty() => StatusKind::Operation,
             _ => StatusKind::Estate,
         }

@@ -51,7 +51,7 @@ impl Listener {
         sdk: &SdkConfig,
         origin: Option<&Origin>,
     ) -> Vec<Result<Box<dyn Notifier>, NotifyError>> {
-        let trigger = origin.and_then(|origin| origin.trigger);
+        let trigger = origin.and_then(|origin| origin.kind().drift_trigger());
         let caution = origin.and_then(|origin| headline(origin).caution);
         let boxed = |destination| {
             Box::new(Listener { destination, trigger, caution: caution.clone() })

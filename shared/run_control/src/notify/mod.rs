@@ -102,7 +102,7 @@ impl Report {
             link: api.map(|api| link(api, &estate, &run)),
             run,
             estate,
-            mode: state.request.mode,
+            mode: state.request.mode(),
             status: state.status(),
             code: state.progress.code.clone(),
             changes: PlanCounts::split(state.progress.changes).0,

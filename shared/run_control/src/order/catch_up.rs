@@ -12,6 +12,7 @@ use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_model::author::Author;
 use run_model::branch_log::BranchLog;
 use run_model::ids::run_of;
+use run_model::kind::RunKind;
 use run_model::ledger::{Event, Ledger};
 use run_model::reference::{EstateReference, Mode};
 use run_model::run::{Run, StoredRun};
@@ -225,7 +226,7 @@ impl<'a> Coordinator<'a> {
             let new = NewRun {
                 run: run_of(&head, estate, Mode::Deploy, Some(before)),
                 estate: estate.clone(),
-                mode: Mode::Deploy,
+                kind: RunKind::Push,
                 source: RunSource::Commit(head.clone()),
                 before: Some(before.to_owned()),
                 author: Author::Schedule,

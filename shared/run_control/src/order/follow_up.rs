@@ -37,7 +37,7 @@ impl Coordinator<'_> {
         if state.origin().is_none() || !state.status().is_final() {
             return Ok(());
         }
-        if state.kind() == RunKind::Preview {
+        if state.kind().is_preview() {
             return Box::pin(self.end_preview(state, state.status())).await.map(drop);
         }
         let graph = self.learn_reads(state).await?;

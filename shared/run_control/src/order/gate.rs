@@ -10,7 +10,6 @@ use super::objections::{promotion, record_problems, record_promotion};
 use super::{Coordinator, OrderAnswer};
 use engine_model::environment::identifiers::RunId;
 use run_model::codes::{BLOCKED, SUPERSEDED};
-use run_model::kind::RunKind;
 use run_model::ledger::{Event, Ledger, Notice};
 use run_model::order::{Blocker, UpstreamRun};
 use run_model::ordering::{self, Earlier, Obstacle, Relation};
@@ -78,7 +77,7 @@ impl Coordinator<'_> {
         run: &RunId,
     ) -> Result<OrderAnswer, StepError> {
         let state = self.states.read_run(estate, run).await?;
-        if state.kind() == RunKind::Preview {
+        if state.kind().is_preview() {
             return Box::pin(self.check_preview(&state)).await;
         }
         let mut ledger = Ledger::default();

@@ -9,10 +9,11 @@ use super::Coordinator;
 use engine_model::environment::identifiers::RunId;
 use run_model::author::Author;
 use run_model::ids::{derived_id, repetition_of};
+use run_model::kind::RunKind;
 use run_model::ledger::{Ledger, OwedRun};
 use run_model::order::{Cause, Reason, Rollout, UpstreamRun};
 use run_model::origin::Origin;
-use run_model::reference::{EstateReference, Mode};
+use run_model::reference::EstateReference;
 use run_model::run::{Run, StoredRun};
 use run_model::source::{Revision, RevisionName, RunSource};
 use run_model::state::NewRun;
@@ -57,8 +58,8 @@ impl Coordinator<'_> {
     ) -> Result<Option<Origin>, RunStateError> {
         let Some(source) = self.branch_of(estate) else { return Ok(None) };
         let after = &cause.after;
-        let mut origin =
-            self.states.new_origin(&automatic_run(follow_up_id(estate, cause), estate, source));
+        let new = automatic_run(follow_up_id(estate, cause), estate, RunKind::FollowUp, source);
+        let mut origin = self.states.new_origin(&new);
         // The commit that has fixed an earlier stage is not part of this plan, whose own authors
         // are in the ledger.
         let is_after_stage = cause.reason == Reason::Unblocked
@@ -77,14 +78,19 @@ impl Coordinator<'_> {
     pub(super) async fn begin_repetition(&self, stale: &Run) -> Result<StoredRun, RunStateError> {
         let origin = &stale.request;
         let source = origin.commit.clone().map_or_else(|| origin.source.clone(), RunSource::Commit);
-        let mut again =
-            self.states.new_origin(&automatic_run(repetition_id(&stale.id), &stale.estate, source));
+        let kind = match origin.kind() {
+            RunKind::Submitted | RunKind::SavedPlan | RunKind::RepeatedRequest => {
+                RunKind::RepeatedRequest
+            }
+            RunKind::AutomaticRevert => RunKind::AutomaticRevert,
+            _ => RunKind::FollowUp,
+        };
+        let new = automatic_run(repetition_id(&stale.id), &stale.estate, kind, source);
+        let mut again = self.states.new_origin(&new);
         self.inherit_authors(&mut again, origin).await?;
         again.options = origin.options.clone();
         again.wants_applied_commit = origin.brings_outputs_to_applied_commit();
         again.cause = Some(cause_of(stale, Reason::Stale));
-        again.repeats_request = stale.facts().trigger.is_submitted();
-        again.trigger = origin.trigger;
         again.hold = origin.hold.clone();
         again.rollback = origin.rollback.clone();
         Ok(self.states.begin_run(again).await?.0)
@@ -137,11 +143,11 @@ pub(super) fn repetition_id(stale: &RunId) -> RunId {
     derived_id(&["stale", stale.as_str()])
 }
 
-fn automatic_run(run: RunId, estate: &EstateReference, source: RunSource) -> NewRun {
+fn automatic_run(run: RunId, estate: &EstateReference, kind: RunKind, source: RunSource) -> NewRun {
     NewRun {
         run,
         estate: estate.clone(),
-        mode: Mode::Deploy,
+        kind,
         source,
         before: None,
         author: Author::Schedule,

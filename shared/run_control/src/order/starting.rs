@@ -18,6 +18,7 @@ use run_model::branch_log::{Delivery, Move};
 use run_model::deployment::Deployment;
 use run_model::host_error::RepositoryError;
 use run_model::ids::{derived_id, run_of};
+use run_model::kind::RunKind;
 use run_model::origin::Origin;
 use run_model::reference::{EstateReference, Mode};
 use run_model::run::{StoredRun, lifecycle};
@@ -140,7 +141,7 @@ impl RunsRequest {
         NewRun {
             run: self.run_of(estate),
             estate: estate.clone(),
-            mode: self.mode,
+            kind: if self.mode == Mode::Deploy { RunKind::Push } else { RunKind::Preview },
             source: RunSource::Commit(self.commit.clone()),
             before: self.before.clone(),
             author: Author::Login(self.login.clone()),

@@ -4,7 +4,6 @@ use super::{Coordinator, PARALLELISM};
 use crate::effects::unless_woken;
 use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
-use run_model::kind::RunKind;
 use run_model::ledger::OpenRun;
 use run_model::order::UpstreamRun;
 use run_model::reference::EstateReference;
@@ -65,7 +64,7 @@ impl Coordinator<'_> {
         {
             let waiter = Waiter { estate: estate.clone(), run: run.clone() };
             waiter.register(&self.states, &upstream.run).await?;
-            let is_unfinished = if state.unverified_request().kind() == RunKind::Preview {
+            let is_unfinished = if state.unverified_request().kind().is_preview() {
                 self.is_preview_open(upstream).await?
             } else {
                 self.is_unfinished(upstream).await? && !self.has_given_way(upstream, &state).await?

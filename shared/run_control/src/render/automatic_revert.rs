@@ -3,7 +3,9 @@
 use engine_model::environment::identifiers::RunId;
 use engine_model::saved_plan::SavedPlan;
 use run_model::deployment::Deployment;
+use run_model::kind::RunKind;
 use run_model::order::Reason;
+use run_model::origin::Origin;
 use run_model::reference::PlanReference;
 use run_model::trigger::DriftTrigger;
 use run_step::error::StepError;
@@ -27,7 +29,7 @@ pub(super) async fn approves(
     masks: &Masks,
     reference: &PlanReference,
 ) -> Result<bool, StepError> {
-    let Some(revert) = original_revert(step).await? else { return Ok(false) };
+    let Some(revert) = original_revert(step.origin()?) else { return Ok(false) };
     let estate = step.run.estate.clone();
     let run = step.run.run.clone();
     // A retry of the step keeps the decision of the first attempt.
@@ -57,19 +59,15 @@ pub(super) async fn approves(
 }
 
 /// The ID of the automatic drift revert that this run is, or that it repeats because the revert's
-/// plan was stale. `None` for other runs. This is read only from the runs' `Origin` records, which
-/// providers cannot write.
-async fn original_revert(step: &Step<'_>) -> Result<Option<RunId>, StepError> {
-    let origin = step.origin()?;
-    let first = match &origin.cause {
-        Some(cause) if cause.reason == Reason::Stale => {
-            step.states.origin(&origin.estate, &cause.after.run).await?
-        }
-        _ => Some(origin.clone()),
-    };
-    let first = first
-        .filter(|origin| origin.cause.as_ref().is_some_and(|cause| cause.reason == Reason::Drift));
-    Ok(first.map(|first| first.run))
+/// plan was stale. `None` for other runs.
+fn original_revert(origin: &Origin) -> Option<RunId> {
+    if origin.kind() != RunKind::AutomaticRevert {
+        return None;
+    }
+    match &origin.cause {
+        Some(cause) if cause.reason == Reason::Stale => Some(cause.after.run.clone()),
+        _ => Some(origin.run.clone()),
+    }
 }
 
 /// The reasons why these drift findings must not be reverted automatically, such as being muted or

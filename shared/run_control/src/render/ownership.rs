@@ -7,7 +7,6 @@
 use engine_model::plan::Plan;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use run_model::deployment::{self, Deployment};
-use run_model::kind::RunKind;
 use run_model::reference::EstateReference;
 use run_model::source::Commit;
 use run_step::error::StepError;
@@ -351,7 +350,7 @@ async fn planned_imports(
     let estate = &step.run.estate;
     // If this plan destroys or forgets an object, delete the note that this estate plans to import
     // it. A plan-only run deletes no notes, because its pull request may never be merged.
-    let is_deployed = step.state.kind() != RunKind::Preview;
+    let is_deployed = !step.state.kind().is_preview();
     let removes = |object: &ObjectIdentity| is_deployed && removals.contains_key(object);
     let recent = PlannedImports::exchange(&step.states, estate, commit, imports, removes).await?;
     let mut planned = BTreeMap::<_, Vec<_>>::new();

@@ -25,7 +25,6 @@ use engine_model::environment::random::Random;
 use engine_model::plan::Plan;
 use engine_model::saved_plan::SavedPlan;
 use run_model::deployment::Deployment;
-use run_model::kind::RunKind;
 use run_model::origin::Origin;
 use run_model::run::Run;
 use run_model::status::Status;
@@ -79,7 +78,7 @@ pub(crate) async fn prepare_comment(
     report: &mut Report,
 ) -> Result<(), RunStateError> {
     let is_planned = matches!(state.status(), Status::Told | Status::NothingToDo);
-    if !is_enabled(deployment, &state.estate.0) || state.kind() != RunKind::Preview || !is_planned {
+    if !is_enabled(deployment, &state.estate.0) || !state.kind().is_preview() || !is_planned {
         return Ok(());
     }
     let details = report.details.as_mut().filter(|details| details.plan.is_some());

@@ -8,6 +8,7 @@ use run_control::order::{Coordinator, OrderAction, OrderAnswer, OrderInvocation}
 use run_model::author::Author;
 use run_model::deployment::Deployment;
 use run_model::explanation::explanation;
+use run_model::kind::RunKind;
 use run_model::options::RunOptions;
 use run_model::reference::{EstateReference, Mode};
 use run_model::run::StoredRun;
@@ -22,8 +23,7 @@ use state_machine::executions::{ExecutionError, Executions};
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use test_environment::{Counter, SetClock};
-use test_runs::apply_event;
-use test_runs::forge_status;
+use test_runs::{apply_event, forge_kind, forge_status, usual_kind};
 use tokio::sync::Notify;
 
 const REPOSITORY: &str = "github.com/acme/infra";
@@ -130,7 +130,7 @@ impl Fixture {
                 format!("{name}-{sha}-{}", author.principal()).replace(':', "-"),
             ),
             estate: estate(name),
-            mode,
+            kind: usual_kind(mode, &source, &author),
             source,
             before: None,
             author,
@@ -511,7 +511,7 @@ async fn a_pull_request_changes_no_dependencies_and_starts_nothing() {
         fixture.begin("service", "p1", Mode::Plan, Author::Login("eve".into()), json!({})).await;
     fixture
         .change(&preview, |state| {
-            state.request_copy_mut().mode = Mode::Deploy;
+            forge_kind(state, RunKind::Push);
             state.progress.read = [estate("network")].into();
         })
         .await;

@@ -79,7 +79,7 @@ impl From<RunState> for StoredRun {
         let new = NewRun {
             run: state.run.clone(),
             estate: state.estate.clone(),
-            mode: state.mode,
+            kind: state.kind,
             source: state.source,
             before: state.before,
             author: state.author,
@@ -91,7 +91,6 @@ impl From<RunState> for StoredRun {
             commit,
             options: state.options,
             cause: order.cause,
-            trigger: order.trigger,
             downstream: order.downstream.clone(),
             rollback: order.rollback,
             rollback_title: order.rollback_title,
@@ -164,7 +163,7 @@ impl<R: AnyRequest> From<&Run<R>> for RunState {
             write_id: run.write_id.clone(),
             run: run.id.clone(),
             estate: run.estate.clone(),
-            mode: request.mode,
+            kind: request.kind,
             resolved,
             source: request.source,
             before: request.before,
@@ -193,7 +192,6 @@ impl<R: AnyRequest> From<&Run<R>> for RunState {
             options: request.options,
             order: RunOrder {
                 cause: request.cause,
-                trigger: request.trigger,
                 rollback: request.rollback,
                 rollback_title: request.rollback_title,
                 changes: request.changes,

@@ -15,8 +15,8 @@ pub use probe::{Assumption, Probe, Purpose, RoleAttempt, StepLocation, TrialStep
 pub use quota::{API_RESERVATION, LambdaQuota, Sufficiency};
 pub use roles::{RoleVerdict, judge_roles};
 
+use crate::kind::RunKind;
 use crate::options::RunOptions;
-use crate::reference::Mode;
 use engine_model::record_format::key::EstateName;
 use engine_model::saved_plan::SavedPlan;
 use serde::{Deserialize, Serialize};
@@ -79,11 +79,11 @@ impl Stage {
         (Stage::LongRunner, "long_runner"),
     ];
 
-    pub fn mode(self) -> Mode {
+    pub fn kind(self) -> RunKind {
         match self {
-            Stage::Preview => Mode::Plan,
-            Stage::Create | Stage::LongRunner | Stage::Destroy => Mode::Deploy,
-            Stage::Drift => Mode::Drift,
+            Stage::Preview => RunKind::RequestedPreview,
+            Stage::Create | Stage::LongRunner | Stage::Destroy => RunKind::Submitted,
+            Stage::Drift => RunKind::RequestedCheck,
         }
     }
 

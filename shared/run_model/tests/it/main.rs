@@ -5,5 +5,6 @@
 mod approvers;
 mod deployment;
 mod deployment_patterns;
+mod kinds;
 mod lifecycle;
 mod trial;

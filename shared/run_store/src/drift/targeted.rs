@@ -47,18 +47,16 @@ impl RunStates {
         let repository = settings.repository.clone()?;
         let branch = settings.branch.clone();
         let name = RevisionName::Ref(branch.clone());
-        let mut origin = self.new_origin(&NewRun {
+        Some(self.new_origin(&NewRun {
             run,
             estate: estate.clone(),
-            mode: trigger.mode(),
+            kind: trigger.into(),
             source: RunSource::Revision(Revision { repository, branch, name }),
             before: None,
             author: trigger.author(),
             authors: BTreeSet::new(),
             bundle: None,
             plan: None,
-        });
-        origin.trigger = Some(trigger);
-        Some(origin)
+        }))
     }
 }

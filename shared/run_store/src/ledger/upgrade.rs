@@ -138,7 +138,7 @@ fn belongs_in_ledger(run: &StoredRun, branch: Option<&str>) -> bool {
 /// The commit of a request, if it is for a preview of this pull request.
 fn previewed_commit<'r>(request: &'r Origin, repository: &str, number: u64) -> Option<&'r Commit> {
     let commit = request.commit.as_ref()?;
-    let is_match = request.kind() == RunKind::Preview
+    let is_match = request.kind().is_preview()
         && commit.repository == repository
         && commit.pull_request == Some(number);
     is_match.then_some(commit)

@@ -104,7 +104,7 @@ impl RunSummary {
         let is_waiting = state.status() == Status::WaitingForApproval;
         RunSummary {
             run: state.id.clone(),
-            mode: request.mode,
+            mode: request.mode(),
             headline: Some(headline(request)),
             subject: subject(request),
             was_passed_over: state.was_passed_over(),
@@ -246,7 +246,7 @@ impl EstateSummary {
 
     /// Adds a run or updates it. Adding the same state again changes nothing.
     fn add(&mut self, state: &StoredRun) {
-        match state.unverified_request().mode {
+        match state.unverified_request().mode() {
             Mode::Drift if state.progress.code.as_deref() == Some(NOT_ENABLED) => {}
             Mode::Drift if state.status().is_final() => self.add_check(state),
             Mode::Drift => {}

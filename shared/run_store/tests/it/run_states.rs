@@ -9,7 +9,8 @@ use run_model::approvers::{Occasion, Refusal};
 use run_model::artifact::ArtifactReference;
 use run_model::author::Author;
 use run_model::deployment::Deployment;
-use run_model::reference::{EstateReference, Mode, PlanReference};
+use run_model::kind::RunKind;
+use run_model::reference::{EstateReference, PlanReference};
 use run_model::run::StoredRun;
 use run_model::source::{Commit, RunSource};
 use run_model::state::{NewRun, RunState};
@@ -64,7 +65,7 @@ fn new(run: &str, estate_name: &str, author: Author) -> NewRun {
     NewRun {
         run: RunId::from_stored(run),
         estate: estate(estate_name),
-        mode: Mode::Deploy,
+        kind: RunKind::Push,
         source: RunSource::Commit(commit),
         before: None,
         author,
@@ -309,7 +310,7 @@ async fn nor_who_wrote_what_an_older_push_brought_and_nobody_has_applied() {
         // Neither a drift check nor a run of another branch adds authors.
         clock.advance(60);
         let mut drift = new("drift", "network", Author::Schedule);
-        drift.mode = Mode::Drift;
+        drift.kind = RunKind::ScheduledCheck;
         let (drift, _) = begin(&states, drift).await.unwrap();
         let looked = |state: &mut StoredRun| forge_status(state, Status::NothingToDo);
         states.change_run(&drift.estate, &drift.id, looked).await.unwrap();

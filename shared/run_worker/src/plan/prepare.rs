@@ -16,7 +16,6 @@ use engine_model::state::existing_state::NewEstate;
 use handlers::OperationContext;
 use language::diagnostics::Diagnostics;
 use run_model::deployment::Deployment;
-use run_model::kind::RunKind;
 use run_model::reference::Answer;
 use run_step::environment::estate_inputs::EstateInputs;
 use run_step::environment::provider_cache::ProviderUse;
@@ -53,7 +52,7 @@ pub(super) async fn prepare(
     let estate = step.run.estate.0.clone();
     let mut checkout = Box::pin(Checkout::open(step, deployment)).await?;
     // Unreviewed code and the commands that prepare a checkout may write anywhere.
-    if step.state.kind() == RunKind::Preview || checkout.bundle.settings.is_prepared() {
+    if step.state.kind().is_preview() || checkout.bundle.settings.is_prepared() {
         checkout.lock_disk(step, access).await;
     }
     Box::pin(preparation::run_command(step, deployment, &checkout)).await?;

@@ -23,8 +23,8 @@ impl Purpose {
         match step.state.kind() {
             ScheduledCheck | RequestedCheck | EventCheck | RepairCheck => Purpose::Check,
             _ if step.draft.is_some() => Purpose::Draft,
-            Preview | SavedPlan => Purpose::Show,
-            Push | Submitted | FollowUp | AutomaticRevert => Purpose::Apply,
+            Preview | RequestedPreview | SavedPlan => Purpose::Show,
+            Push | Submitted | FollowUp | RepeatedRequest | AutomaticRevert => Purpose::Apply,
         }
     }
 }

@@ -28,7 +28,6 @@ use process::Terragrunt;
 use rendered::Rendered;
 use run_model::deployment::{ACCESS_KEY, DeployedEstate};
 
-use run_model::kind::RunKind;
 use run_step::environment::estate_inputs::EstateInputs;
 use run_step::environment::function::OpenBundle;
 use run_step::error::StepError;
@@ -126,7 +125,7 @@ pub(crate) async fn run(
     withheld::check(&files, &labels, &calls.outputs).map_err(refusal)?;
     let mut mocked = rendered.mocked(&bundle.directory, &calls.outputs);
     mocked.extend(files.with_hidden_mocks().map(Path::to_owned));
-    let is_preview = step.state.kind() == RunKind::Preview || step.draft.is_some();
+    let is_preview = step.state.kind().is_preview() || step.draft.is_some();
     let warning = mock_warning(&mocked, bundle, is_preview).map_err(refusal)?;
     tidy(&mut calls, bundle)
         .map_err(|source| StepError::Machine { what: "Terragrunt's copy", source })?;

@@ -42,7 +42,7 @@ pub(super) struct ChatMessage {
 /// The kind of chat notification that a run in this state triggers, if any. Plan-only runs, such as
 /// those of pull requests, trigger none.
 pub(super) fn event_of(state: &Run) -> Option<ChatEvent> {
-    match (state.request.mode, state.status()) {
+    match (state.request.mode(), state.status()) {
         (Mode::Plan, _) => None,
         (Mode::Drift, Status::Failed) if state.progress.findings.is_some() => {
             Some(ChatEvent::Drift)

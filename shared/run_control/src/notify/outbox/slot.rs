@@ -12,7 +12,6 @@ use engine_model::environment::identifiers::RunId;
 use records::{Key, StoreError};
 use run_model::artifact::digest;
 use run_model::host_error::HostError;
-use run_model::kind::RunKind;
 use run_model::run::Run;
 use run_model::source::Commit;
 use run_store::json_record::encode;
@@ -52,8 +51,8 @@ impl Position {
             requested,
             is_final: state.status().is_final(),
             is_start: false,
-            follows_preview: state.kind() == RunKind::Preview && state.request.cause.is_some(),
-            is_preview: Some(state.kind() == RunKind::Preview),
+            follows_preview: state.kind().is_preview() && state.request.cause.is_some(),
+            is_preview: Some(state.kind().is_preview()),
         }
     }
 

@@ -23,9 +23,10 @@ use entry::{Ending, Entry, Phase};
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use handover::{Handover, Reader, outputs_of};
 use run_model::codes::{BLOCKED, UNTOUCHED};
+use run_model::kind::RunKind;
 use run_model::order::{Blocker, Cause, Rollout, UpstreamRun};
 use run_model::origin::Origin;
-use run_model::reference::{EstateReference, Mode, ReportInvocation};
+use run_model::reference::{EstateReference, ReportInvocation};
 use run_model::run::{Run, StoredRun, lifecycle};
 use run_model::source::{Commit, RunSource};
 use run_model::state::NewRun;
@@ -286,7 +287,7 @@ impl Coordinator<'_> {
         let new = NewRun {
             run: follow_up_id(estate, &cause),
             estate: estate.clone(),
-            mode: Mode::Plan,
+            kind: RunKind::Preview,
             source: RunSource::Commit(ended.commit.clone()),
             before: request.before.clone(),
             author: request.author.clone(),

@@ -69,6 +69,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use test_environment::{Counter, Nowhere, SetClock};
+use test_runs::usual_kind;
 
 const PLUMB: &str = "[estates.network]\ndirectory = \"network\"\n";
 const CONFIGURATION: &str = r#"
@@ -166,13 +167,14 @@ impl Scene {
 
     async fn begin_at(&self, run: &str, mode: Mode, source: RunSource) -> RunReference {
         self.settle_in().await;
+        let author = Author::Login("ada".into());
         let new = NewRun {
             run: RunId::from_stored(run),
             estate: EstateReference(EstateName::new("network").unwrap()),
-            mode,
+            kind: usual_kind(mode, &source, &author),
             source,
             before: None,
-            author: Author::Login("ada".into()),
+            author,
             authors: BTreeSet::new(),
             bundle: None,
             plan: None,

@@ -64,7 +64,7 @@ async fn who_may_plan_has_a_pull_request_planned_again() {
     assert_eq!(scene.take_requests(), [format!("start {run}")]);
     let state = scene.state(run, "network").await;
     let before = scene.state(&first, "network").await;
-    assert_eq!(state.unverified_request().mode, Mode::Plan);
+    assert_eq!(state.unverified_request().mode(), Mode::Plan);
     assert_eq!(&state.unverified_request().source, &before.unverified_request().source);
     assert_eq!(state.unverified_request().author, Author::Login("ADA".into()));
 
@@ -233,7 +233,7 @@ async fn gitlab_likewise() {
     assert_ne!(*run, first);
     assert_eq!(scene.take_requests(), [format!("start {run}")]);
     let state = scene.state(run, "platform").await;
-    assert_eq!(state.unverified_request().mode, Mode::Plan);
+    assert_eq!(state.unverified_request().mode(), Mode::Plan);
     assert_eq!(sha(&state), &*"c".repeat(40));
     assert_eq!(runs(&answer(&note, SECRET).await), begun);
     scene.take_requests();

@@ -8,7 +8,8 @@ use run_api::ApiResponse;
 use run_control::notify::{Notifier, NotifyError, Report, SweepReport};
 use run_model::author::Author;
 use run_model::deployment::Deployment;
-use run_model::reference::{Mode, Outcome, ReportInvocation, RunReference};
+use run_model::kind::RunKind;
+use run_model::reference::{Outcome, ReportInvocation, RunReference};
 use run_model::run::StoredRun;
 use run_model::source::{Revision, RevisionName, RunSource};
 use run_model::state::NewRun;
@@ -92,7 +93,7 @@ impl Scene {
         let new = NewRun {
             run: RunId::new(&*self.environment.random),
             estate: estate.clone(),
-            mode: Mode::Drift,
+            kind: RunKind::ScheduledCheck,
             source: RunSource::Revision(revision),
             before: None,
             author: Author::Schedule,

@@ -22,8 +22,7 @@ use run_store::stores::DeploymentStores;
 use serde_json::{Value, json};
 use std::sync::Arc;
 use test_environment::Nowhere;
-use test_runs::apply_event;
-use test_runs::forge_status;
+use test_runs::{apply_event, forge_status, usual_kind};
 use tokio::sync::Notify;
 use views::run_report::{ChangeReport, DiffRow, PlanReport, RowValue, StepReport};
 
@@ -102,13 +101,15 @@ impl Fleet {
             branch: "main".into(),
             pull_request: None,
         };
+        let source = RunSource::Commit(commit);
+        let author = Author::Login("linus".into());
         let new = NewRun {
             run: RunId::from_stored(run),
             estate: reference(estate),
-            mode,
-            source: RunSource::Commit(commit),
+            kind: usual_kind(mode, &source, &author),
+            source,
             before: None,
-            author: Author::Login("linus".into()),
+            author,
             authors: Default::default(),
             bundle: None,
             plan: None,

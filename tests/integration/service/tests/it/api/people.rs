@@ -187,7 +187,7 @@ async fn a_plan_is_applied_later_by_somebody_else_than_its_author() {
     let applying = body(&response)["run"].as_str().unwrap().to_owned();
     assert_eq!(scene.take_requests(), [format!("start {applying}")]);
     let state = scene.state(&applying, "network").await;
-    assert_eq!(state.unverified_request().mode, Mode::Apply);
+    assert_eq!(state.unverified_request().mode(), Mode::Apply);
     assert!(state.progress.plan.is_some());
     let states = scene.environment.run_states().await.unwrap();
     let recorded = approval::find(&states, &state.estate, &state.id).await.unwrap().unwrap();
@@ -252,7 +252,7 @@ async fn a_schedule_looks_at_every_estate_once() {
     assert_eq!(started.len(), 2, "one execution for all of them, each time: {started:?}");
     assert_eq!(started[0], started[1]);
     let state = scene.state(runs[0].as_str(), "network").await;
-    assert_eq!(state.unverified_request().mode, Mode::Drift);
+    assert_eq!(state.unverified_request().mode(), Mode::Drift);
     let drift = scene.get(Some(READER), "/estates/network/drift", None).await;
     assert!(body(&drift)["run"].is_null(), "it is still being looked for");
     let states = scene.environment.run_states().await.unwrap();

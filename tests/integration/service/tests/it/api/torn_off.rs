@@ -312,7 +312,8 @@ async fn a_plan_that_is_to_be_applied_is_approved_before_anybody_begins_it() {
         let started = started(&scene.take_requests());
         let states = scene.environment.run_states().await.unwrap();
         let listed = listed(&scene, "network").await;
-        for state in listed.iter().filter(|state| state.unverified_request().mode == Mode::Apply) {
+        for state in listed.iter().filter(|state| state.unverified_request().mode() == Mode::Apply)
+        {
             let recorded = approval::find(&states, &state.estate, &state.id).await.unwrap();
             assert_eq!(recorded.unwrap().plan_digest, DIGEST, "at {events}");
             assert!(started.contains(state.id.as_str()), "at {events}");

@@ -82,7 +82,7 @@ async fn a_push_starts_a_run_of_each_estate_that_it_touches() {
     assert_eq!(scene.take_requests(), [format!("start {}", started[0])]);
     let state = scene.state(&started[0], "network").await;
     assert_eq!(
-        (state.unverified_request().mode, &state.unverified_request().author),
+        (state.unverified_request().mode(), &state.unverified_request().author),
         (Mode::Deploy, &Author::Login("ada".into()))
     );
     let other = github(&scene, "push", &push(&"b".repeat(40), &["README.md"])).await;
@@ -189,7 +189,7 @@ async fn pull_requests_plan_only_and_forks_never() {
     let started = runs(&github(&scene, "pull_request", &pull_request("acme/infra")).await);
     assert_eq!(started.len(), 2, "the host does not say which files: both estates of the branch");
     let state = scene.state(&started[0], "network").await;
-    assert_eq!(state.unverified_request().mode, Mode::Plan);
+    assert_eq!(state.unverified_request().mode(), Mode::Plan);
     assert_eq!(state.unverified_request().commit.as_ref().unwrap().pull_request, Some(7));
     scene.take_requests();
     let fork = github(&scene, "pull_request", &pull_request("eve/infra")).await;
@@ -290,7 +290,7 @@ async fn a_merge_group_is_planned_and_never_applied() {
     let started = runs(&github(&scene, "merge_group", &event).await);
     assert_eq!(started.len(), 2);
     let state = scene.state(&started[0], "network").await;
-    assert_eq!(state.unverified_request().mode, Mode::Plan);
+    assert_eq!(state.unverified_request().mode(), Mode::Plan);
     assert_eq!(&state.unverified_request().commit.as_ref().unwrap().sha, &"c".repeat(40));
     event["action"] = json!("destroyed");
     assert!(runs(&github(&scene, "merge_group", &event).await).is_empty());

@@ -64,7 +64,7 @@ async fn a_check_starts_after_ten_seconds_and_a_repeated_event_starts_no_other()
     fixture.send(&events[1..]).await;
     fixture.send(&events).await;
     let check = fixture.next_check().await.unwrap();
-    assert_eq!(check.unverified_request().mode, Mode::Drift);
+    assert_eq!(check.unverified_request().mode(), Mode::Drift);
     assert_eq!(check.unverified_request().requested - sent, 10);
     assert_eq!(targets(&check), ["g1", "g2"]);
     fixture.finds(&check, &[]).await;

@@ -34,6 +34,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use test_environment::SetClock;
+use test_runs::usual_kind;
 use views::findings::Finding;
 
 const ACCOUNT: &str = "111122223333";
@@ -192,13 +193,14 @@ impl Fixture {
             branch: "main".into(),
             name: RevisionName::Ref("main".into()),
         });
+        let author = Author::Schedule;
         let new = NewRun {
             run: RunId::from_stored(format!("run{number}")),
             estate: estate(name),
-            mode,
+            kind: usual_kind(mode, &source, &author),
             source,
             before: None,
-            author: Author::Schedule,
+            author,
             authors: BTreeSet::new(),
             bundle: None,
             plan: None,

@@ -7,14 +7,14 @@ use engine_model::environment::clock::{Clock, moment};
 use run_control::notify::{Delivery, NotifyError, Report};
 use run_model::author::Author;
 use run_model::deployment::Deployment;
+use run_model::kind::RunKind;
 use run_model::reference::{Mode, Outcome, ReportInvocation};
 use run_model::run::StoredRun;
 use run_model::status::Status;
-use run_model::trigger::DriftTrigger;
 use run_store::artifact::put_by_digest;
 use serde_json::{Value, json};
 use test_runs::fake_host::{GITHUB, response};
-use test_runs::forge_status;
+use test_runs::{forge_kind, forge_status};
 use views::findings::{Attribution, Finding, FindingKind};
 use views::run_report::DiffRow;
 
@@ -151,7 +151,7 @@ async fn an_automatic_revert_is_announced_as_such_and_sets_no_commit_status() {
     let cause = json!({"reason": "drift", "estate": "service", "run": "r1", "rollout": "r1"});
     forge_status(&mut state, Status::Applied);
     state.request_copy_mut().cause = serde_json::from_value(cause).unwrap();
-    state.request_copy_mut().trigger = Some(DriftTrigger::AutoRevert);
+    forge_kind(&mut state, RunKind::AutomaticRevert);
     let report = Report::from_run(&as_run(&state), String::new(), None);
     for notifier in
         rig.outbox().await.recipients(&SdkConfig::builder().build(), &as_run(&state)).await

@@ -9,6 +9,7 @@ use engine_model::environment::clock::{Clock, moment};
 use http::Response;
 use run_control::notify::{Delivery, Notifier, NotifyError, Outbox, Report};
 use run_model::codes::UNTOUCHED;
+use run_model::kind::RunKind;
 use run_model::reference::{Mode, RunReference};
 use run_model::source::{Revision, RevisionName, RunSource};
 use run_model::status::Status;
@@ -17,7 +18,7 @@ use run_store::keys;
 use serde_json::json;
 use test_runs::fake_host::sha;
 use test_runs::fake_host::{GITHUB, GITLAB, response};
-use test_runs::forge_status;
+use test_runs::{forge_kind, forge_status};
 use vcs::markers::upgrade::estate_marker;
 use vcs::repository::CommitState;
 
@@ -230,6 +231,7 @@ async fn a_requested_plan_leaves_the_status_of_the_push_alone() {
     let run = rig.begin("network", Mode::Plan, rig.commit('a', None), None).await;
     let mut state = rig.scene.state(&run).await;
     forge_status(&mut state, Status::Told);
+    forge_kind(&mut state, RunKind::RequestedPreview);
     state.request_copy_mut().source = RunSource::Revision(Revision {
         repository: GITHUB.into(),
         branch: "main".into(),

@@ -8,8 +8,9 @@ use engine_model::environment::identifiers::{Principal, RunId};
 use run_control::order::{Coordinator, OrderAction, OrderAnswer, OrderInvocation};
 use run_model::approvers::{Occasion, Refusal};
 use run_model::author::Author;
+use run_model::kind::RunKind;
 use run_model::order::Cause;
-use run_model::reference::{Answer, Mode, Outcome, RunReference};
+use run_model::reference::{Answer, Outcome, RunReference};
 use run_model::run::StoredRun;
 use run_model::source::{Revision, RevisionName, RunSource};
 use run_model::state::NewRun;
@@ -73,7 +74,7 @@ impl Rig {
         let mut origin = states.new_origin(&NewRun {
             run: RunId::new(&*self.scene.environment.random),
             estate: "network".to_owned().try_into().unwrap(),
-            mode: Mode::Deploy,
+            kind: if cause.is_some() { RunKind::FollowUp } else { RunKind::Submitted },
             source: RunSource::Revision(Revision {
                 repository,
                 branch,

@@ -18,6 +18,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use test_environment::SetClock;
 use test_runs::fake_host::{FakeHost, GITLAB, response, sha};
+use test_runs::usual_kind;
 
 pub(super) const PROJECT: &str =
     "[estates.network]\ndirectory = 'network'\n[estates.service]\ndirectory = 'service'\n";
@@ -76,13 +77,15 @@ impl Rig {
         before: Option<char>,
     ) -> RunReference {
         self.clock.advance(1);
+        let source = RunSource::Commit(commit);
+        let author = Author::Login("ada".into());
         let new = NewRun {
             run: RunId::new(&*self.scene.environment.random),
             estate: estate.to_owned().try_into().unwrap(),
-            mode,
-            source: RunSource::Commit(commit),
+            kind: usual_kind(mode, &source, &author),
+            source,
             before: before.map(sha),
-            author: Author::Login("ada".into()),
+            author,
             authors: BTreeSet::new(),
             bundle: None,
             plan: None,

@@ -14,7 +14,8 @@ use project_settings::secrets::{Secret, SecretError, Secrets};
 use redaction::Redactor;
 use run_api::{Api, ApiRequest, ApiResponse};
 use run_model::author::Author;
-use run_model::reference::{EstateReference, Mode, Outcome, RunReference};
+use run_model::kind::RunKind;
+use run_model::reference::{EstateReference, Outcome, RunReference};
 use run_model::source::{Commit, RunSource};
 use run_model::state::NewRun;
 use run_store::artifact;
@@ -96,7 +97,7 @@ impl Estates {
         let new = NewRun {
             run: RunId::new(&*self.scene.environment.random),
             estate: reference(estate),
-            mode: Mode::Deploy,
+            kind: RunKind::Push,
             source: RunSource::Commit(Commit { sha: sha.into(), ..commit() }),
             before: None,
             author: Author::Login(login.into()),

@@ -19,6 +19,7 @@ use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
 use std::sync::Arc;
 use test_runs::fake_host::{FakeHost, response};
+use test_runs::usual_kind;
 use test_servers::{Page, Site};
 
 /// The report of a fetch that has to fail on the configuration.
@@ -119,13 +120,15 @@ async fn fetch_module(
     reference: &str,
 ) -> Result<Answer, StepError> {
     scene.settle_in().await;
+    let source = RunSource::Commit(commit());
+    let author = Author::Schedule;
     let new = NewRun {
         run: RunId::new(&*scene.environment.random),
         estate: "network".to_owned().try_into().unwrap(),
-        mode,
-        source: RunSource::Commit(commit()),
+        kind: usual_kind(mode, &source, &author),
+        source,
         before: None,
-        author: Author::Schedule,
+        author,
         authors: BTreeSet::new(),
         bundle: None,
         plan: None,

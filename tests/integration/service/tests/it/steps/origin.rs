@@ -8,6 +8,7 @@ use engine_model::record_format::key::EstateName;
 use engine_model::saved_plan::{PlanSigner, SavedPlan, UnverifiedPlan};
 use run_model::approvers::{Occasion, Refusal};
 use run_model::author::Author;
+use run_model::kind::RunKind;
 use run_model::reference::{Answer, EstateReference, Mode, Outcome, PlanReference, RunReference};
 use run_model::run::StoredRun;
 use run_model::source::{Commit, Revision, RevisionName, RunSource};
@@ -15,6 +16,7 @@ use run_model::status::Status;
 use run_store::approval::ApprovalError;
 use run_store::{approval, artifact};
 use serde_json::json;
+use test_runs::forge_kind;
 
 pub(super) fn without_approvals() -> Scene {
     scene(&format!("{DEPLOYMENT}[approvals]\nrequired = false\n"))
@@ -135,7 +137,7 @@ async fn fetch_records_the_commit_its_place_and_the_archive() {
 async fn a_pull_request_cannot_pass_for_a_push() {
     let scene = without_approvals();
     let run = scene.fetched_pull_request("r1", FILES).await;
-    scene.change(&run, |state| state.request_copy_mut().mode = Mode::Deploy).await;
+    scene.change(&run, |state| forge_kind(state, RunKind::Push)).await;
     let as_push = RunReference { mode: Mode::Deploy, ..run };
     assert_fails(&scene.fetch(&as_push, FILES).await, "unauthentic");
     assert_fails(&scene.plan(&as_push).await, "unauthentic");

@@ -4,6 +4,7 @@ use super::hosted::Hosted;
 use super::{DEPLOYMENT, FILES, PLUMB, Scene, commit, scene, success};
 use engine_model::environment::identifiers::RunId;
 use run_model::author::Author;
+use run_model::kind::RunKind;
 use run_model::reference::{Answer, Mode, Outcome};
 use run_model::source::{Commit, RunSource};
 use run_model::state::NewRun;
@@ -114,7 +115,7 @@ async fn a_push_that_creates_the_branch_supersedes_the_runs_of_the_deleted_one()
     let new = NewRun {
         run: RunId::from_stored("created"),
         estate: older.estate.clone(),
-        mode: Mode::Deploy,
+        kind: RunKind::Push,
         source: RunSource::Commit(commit()),
         before: Some("0".repeat(40)),
         author: Author::Login("ada".into()),

@@ -31,7 +31,7 @@ impl Scene {
         let mut origin = states.new_origin(&NewRun {
             run: RunId::new(&*self.environment.random),
             estate: EstateReference(estate()),
-            mode: stage.mode(),
+            kind: stage.kind(),
             source: RunSource::Bundle(upload.await.unwrap()),
             before: None,
             author: Author::Login("ada".into()),

@@ -21,6 +21,7 @@ use run_api::{Api, ApiRequest};
 use run_control::notify::{DeliveryInvocation, NotifyError, Outbox, Report};
 use run_control::order::Starter;
 use run_model::codes::UNTOUCHED;
+use run_model::kind::RunKind;
 use run_model::run::StoredRun;
 use run_model::status::Status;
 use run_store::states::RunStates;
@@ -508,15 +509,18 @@ async fn the_status_is_green_only_after_every_estate_and_every_run_that_follows(
     fleet.report(service, Status::NothingToDo, None).await;
     fleet.order(service, EventKind::Closed).await;
     fleet.report(network, Status::Applied, Some(1)).await;
-    let mut origin = fleet.states.origin(&service.estate, &service.id).await.unwrap().unwrap();
+    let pushed = fleet.states.origin(&service.estate, &service.id).await.unwrap().unwrap();
     let cause = json!({
         "reason": "outputs_changed",
         "estate": "e000",
         "run": network.id,
         "rollout": as_run(network).rollout(),
     });
-    origin.run = RunId::from_stored("next");
-    origin.cause = serde_json::from_value(cause).unwrap();
+    let mut origin = json!(pushed);
+    origin["run"] = json!("next");
+    origin["kind"] = json!(RunKind::FollowUp);
+    origin["cause"] = cause;
+    let origin = serde_json::from_value(origin).unwrap();
     let (follow_up, _) = fleet.states.begin_run(origin).await.unwrap();
     fleet.order(network, EventKind::Closed).await;
     assert_eq!(fleet.states().len(), 3);
