@@ -63,9 +63,9 @@ impl Decision<'_> {
                     }
                 }
             }
-            News::Declared { branch, head, depends_on } => {
+            News::Declared { branch, head, settings_version, depends_on } => {
                 if board.head(branch).as_ref() == Some(head) {
-                    note_declared(board, branch, depends_on);
+                    note_declared(board, branch, *settings_version, depends_on);
                 }
             }
             News::Requested(request) => note_request(board, &self.order, request),

@@ -96,10 +96,10 @@ pub(super) fn end(
             estate.unmark(run.number);
         }
     }
+    report(board, board.estates.keys()[index].clone(), run.clone(), outcome);
     if run.kind == Kind::Full && outcome != Outcome::Superseded {
         end_attempt(board, index, &run, outcome);
     }
-    report(board, board.estates.keys()[index].clone(), run, outcome);
 }
 
 fn end_attempt(board: &mut Board, index: EstateIndex, run: &Run, outcome: Outcome) {

@@ -1,10 +1,11 @@
-//! The facts that the board stores.
+//! The facts that the board stores. These types are its [stored form](super::stored).
 //!
 //! A *change* is a push, a rollback, new settings of an estate, or a run that has changed outputs
 //! without bringing any of those. It is named by the [`Tick`] at which it happened.
 
 use super::estate_set::{EstateIndex, EstateSet};
 use super::news::{EstateSettings, Head};
+use super::stored::{Format, pairs};
 use super::terms::{
     BranchName, Cause, Extent, Kind, Outcome, Plan, PlanDigest, Reasons, Setback, Tick,
 };
@@ -12,20 +13,24 @@ use crate::reference::EstateReference;
 use crate::used_outputs::UsedOutputs;
 use engine_model::environment::identifiers::RunId;
 use indexmap::IndexMap;
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 const DEFAULT_HISTORY: usize = 100;
 
 /// The one record that orders a deployment's runs. The default has no estates.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Board {
+    format: Format,
     pub(super) clock: Tick,
     /// So many of each branch's newest pushes are always kept.
     pub(super) history: usize,
     pub(super) settings_version: u64,
     /// When the removal of an estate last changed the position of another.
     pub(super) renumbered: Tick,
+    #[serde(with = "pairs")]
     pub(super) branches: BTreeMap<BranchName, Branch>,
+    #[serde(with = "pairs")]
     pub(super) estates: IndexMap<EstateReference, Estate>,
     /// The first run of each recent request, with the request's time.
     pub(super) requests: BTreeMap<RunId, i64>,
@@ -34,15 +39,17 @@ pub struct Board {
     pub(super) reports: BTreeMap<RunId, Report>,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Branch {
     /// The number of its pushes, including forgotten ones.
     pub(super) count: u64,
+    /// The version of the settings under which the head's `depends_on` was read.
+    pub(super) declared_under: Option<u64>,
     /// Oldest first.
     pub(super) pushes: Vec<Push>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Push {
     pub(super) at: Tick,
     pub(super) before: Option<String>,
@@ -54,7 +61,7 @@ pub(super) struct Push {
 }
 
 /// A commit's place among the pushes of its branch. The default is before all of them.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Position {
     pub(super) commit: Option<String>,
     /// It has all of this push.
@@ -64,19 +71,20 @@ pub(super) struct Position {
 }
 
 /// What an estate's objects were made from.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Contents {
     /// The estate has all of this commit,
     pub(super) applied: Position,
     /// and perhaps parts of those up to this one,
     pub(super) reached: Position,
     /// unless a destroy, a run with `-var` or an upload has changed it since.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) apart: Option<Kind>,
     /// Whether a destroy has succeeded, so that the estate reads nothing.
     pub(super) is_destroyed: bool,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Estate {
     pub(super) settings: EstateSettings,
     /// Whether the settings no longer have it. It stays until its apply has ended.
@@ -88,15 +96,19 @@ pub(super) struct Estate {
     pub(super) used_outputs: UsedOutputs,
     pub(super) contents: Contents,
     /// The commit of a rollback. Without webhooks, the last submitted commit.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) pin: Option<Position>,
     /// The request that set the pin, until any estate has applied a part of that rollback.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) rollback: Option<Tick>,
     /// The changes that it has to apply, apart from the pushes that concern its own files.
     pub(super) follows: BTreeMap<Tick, Followed>,
+    #[serde(with = "pairs")]
     pub(super) marks: BTreeMap<MarkKey, Mark>,
     /// When its target last changed. That also names the target.
     pub(super) target_since: Tick,
     /// Set while the target is owed an attempt.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) due: Option<Cause>,
     /// The last target whose plan was stale.
     pub(super) stale_target: Tick,
@@ -111,7 +123,7 @@ pub(super) struct Estate {
     pub(super) last_run: Option<(RunId, Outcome)>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Followed {
     pub(super) since: Tick,
     /// The upstream run that has brought the change, or the estate's own rollback. `None` for new
@@ -119,25 +131,27 @@ pub(super) struct Followed {
     pub(super) run: Option<RunId>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct MarkKey {
     pub(super) change: Tick,
     pub(super) setback: Setback,
     /// For a rollback, the request or run that can still take the mark back.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) source: Option<Tick>,
 }
 
 /// A setback of a change in an estate. Repeated setbacks of one kind share a mark.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Mark {
     pub(super) at: Tick,
     /// A success for this very target takes the mark back.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) target: Option<Tick>,
     /// Whether the change was the newest of its run.
     pub(super) is_newest: bool,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Run {
     pub(super) id: RunId,
     pub(super) number: Tick,
@@ -146,12 +160,14 @@ pub(super) struct Run {
     pub(super) position: Position,
     pub(super) phase: Phase,
     /// The execution that has its job. During a decision, one that is ready for the next job.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) execution: Option<String>,
     /// The job that makes, or has made, its latest plan.
     pub(super) plan_job: Tick,
     /// Whether it was waiting when that job began.
     pub(super) is_early: bool,
     pub(super) plan: Option<Plan>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) approval: Option<Approval>,
     /// Approvals of what was shown earlier no longer count.
     pub(super) approvals_since: Tick,
@@ -159,14 +175,15 @@ pub(super) struct Run {
     pub(super) lifted: Extent,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub(super) enum Phase {
     Waiting,
     Planning,
     Applying(Box<Admission>),
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Admission {
     pub(super) job: Tick,
     /// The target that the run is an attempt at, if any.
@@ -175,15 +192,16 @@ pub(super) struct Admission {
     pub(super) before: Contents,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Approval {
     pub(super) digest: PlanDigest,
     pub(super) shown_at: Tick,
+    #[serde(with = "pairs")]
     pub(super) reasons: Reasons,
 }
 
 /// An ended run whose report is not queued yet.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Report {
     pub(super) estate: EstateReference,
     pub(super) job: Tick,
@@ -202,6 +220,7 @@ impl Board {
     /// An empty board that always keeps so many pushes of each branch, and at least one.
     pub fn with_history(pushes: usize) -> Board {
         Board {
+            format: Format,
             clock: Tick::default(),
             history: pushes.max(1),
             settings_version: 0,

@@ -66,8 +66,15 @@ impl<'b> Rules<'b> {
         let has_options = matches!(run.kind, Kind::Partial | Kind::Variables | Kind::Destroy);
         let is_upload = run.kind == Kind::Upload;
         let is_revert = run.kind == Kind::Revert;
+        let reached = &facts.contents.reached.commit;
+        let is_unplaced = run.position.commit.is_none() || run.position.reach == Tick::default();
         let has_turn = !awaited.intersects(&place.up_to_stages);
         for (reason, holds) in [
+            // The board cannot tell what such a commit lacks.
+            (
+                Reason::UndoesPush,
+                is_unplaced && reached.is_some() && *reached != run.position.commit,
+            ),
             (Reason::HasOptions, has_options),
             (Reason::RevertBringsChange, is_revert && !changes.is_empty()),
             (Reason::SkipsStages, is_upload && !place.earlier_stages.is_empty()),

@@ -5,12 +5,14 @@
 //! and writes the board back if nobody else has. Only then does it start the new
 //! [jobs](Board::jobs). Waits, holds, titles and statuses are not stored: a [`View`] computes them.
 
+mod conversion;
 mod decision;
 mod ending;
 mod estate_set;
 mod facts;
 mod holds;
 mod jobs;
+mod ledger_formats;
 mod news;
 mod next;
 mod order;
@@ -23,8 +25,10 @@ mod terms;
 mod trimming;
 mod waits;
 
+pub use conversion::{OldApply, OldEstate, OldRecords};
 pub use facts::Board;
 pub use jobs::{Job, Task};
+pub use ledger_formats::{OldGraph, OldLedger, OldOrder};
 pub use news::{
     ChangedOutputs, Concern, EstateSettings, Head, JobId, Movement, News, PushNews, Request,
     RequestedCommit, SavedPlan, Settings,

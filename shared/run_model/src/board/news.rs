@@ -20,6 +20,8 @@ pub enum News {
     Declared {
         branch: BranchName,
         head: Head,
+        /// Of the settings that its names come from. For one head, the highest counts.
+        settings_version: u64,
         depends_on: BTreeMap<EstateReference, BTreeSet<EstateReference>>,
     },
     Requested(Request),

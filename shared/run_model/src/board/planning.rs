@@ -28,7 +28,8 @@ pub(super) fn note_plan(
     let reach = run.position.reach;
     let whole = run.position.push;
     let is_full = run.kind == Kind::Full;
-    let has_nothing_to_do = plan.result == PlanResult::Empty && !run.is_early;
+    // A repeated command may be all that the plan does.
+    let may_be_empty = (plan.result == PlanResult::Empty || plan.repeats_command) && !run.is_early;
 
     let pushes = board.pushes_mut(at.estate);
     for (push, concern) in concerns.iter().filter(|(push, _)| *push <= whole) {
@@ -43,7 +44,7 @@ pub(super) fn note_plan(
         }
     }
     if is_full {
-        mark_skipped(board, order, at.estate, reach, has_nothing_to_do);
+        mark_skipped(board, order, at.estate, reach, may_be_empty);
     }
 }
 
@@ -60,7 +61,11 @@ pub(super) fn learn_dependencies(
         if !estate.reads.insert(name.clone()) || estate.declared.contains(name) {
             continue;
         }
-        let Some((other, _, upstream)) = board.estates.get_full(name) else { continue };
+        let Some((other, _, upstream)) = board.estates.get_full(name) else {
+            // It may have been renamed since the plan read it.
+            board.estates[index].touched = board.renumbered.max(board.estates[index].touched);
+            continue;
+        };
         has_unsettled_input |= !upstream.is_idle() || board.is_behind(other, board.clock);
         // Its outputs may have changed since the plan read them.
         let touched = upstream.touched.max(board.estates[index].touched);
@@ -130,7 +135,8 @@ pub(super) fn note_approval(board: &mut Board, at: RunIndex, shown: &Shown) {
 /// Drops a run's approval, unless a person has seen the run after `until`.
 pub(super) fn note_lapse(board: &mut Board, at: RunIndex, until: Tick) {
     let run = &board.estates[at.estate].runs[at.run];
-    if run.is_applying() || run.approval.as_ref().is_none_or(|approval| approval.shown_at > until) {
+    let is_seen_since = run.approval.as_ref().is_some_and(|approval| approval.shown_at > until);
+    if run.is_applying() || is_seen_since || until < run.approvals_since {
         return;
     }
     let now = board.tick();

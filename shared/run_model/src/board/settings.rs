@@ -17,10 +17,17 @@ pub(super) fn note_settings(board: &mut Board, settings: &Settings) {
     board.settings_version = settings.version;
     let now = board.tick();
     let open: BTreeSet<Tick> = open_changes(board).into_keys().collect();
+    let has_new_estate = settings.estates.keys().any(|name| !board.estates.contains_key(name));
     for index in 0..board.estates.len() {
         if !settings.estates.contains_key(&board.estates.keys()[index]) {
             board.estates[index].is_removed = true;
             supersede(board, index, |run| !run.is_applying());
+            continue;
+        }
+        let mut reads = board.estates[index].reads.iter();
+        if has_new_estate && reads.any(|name| !settings.estates.contains_key(name)) {
+            // Only a plan shows whether it reads the new estate, under an earlier name.
+            bring_settings(board, index, now);
         }
     }
     for (name, new) in &settings.estates {
@@ -54,7 +61,8 @@ pub(super) fn note_settings(board: &mut Board, settings: &Settings) {
     }
 }
 
-/// A new estate lacks the head, and may lack any push that another estate lacks.
+/// A new estate lacks the head, and may lack any push that another estate lacks. The pushes before
+/// those may concern it too, so that a rollback undoes them.
 fn join_branch(
     board: &mut Board,
     index: EstateIndex,
@@ -66,20 +74,29 @@ fn join_branch(
         push.concerned.remove(index);
         push.known.remove(index);
     }
-    let estate = &mut board.estates[index];
-    estate.settings = settings.clone();
-    estate.is_removed = false;
-    estate.contents.applied = Position::default();
-    estate.contents.reached = Position::default();
-    estate.pin = (!settings.has_webhooks).then(Position::default);
-    estate.rollback = None;
-    estate.due = None;
-    estate.touched = board.clock;
-    for (age, push) in board.pushes_mut(index).iter_mut().rev().enumerate() {
-        if age == 0 || open.contains(&push.at) {
+    board.estates[index].settings = settings.clone();
+    let mut start = Position::default();
+    let mut lacks_earlier = false;
+    let pushes = board.pushes_mut(index);
+    let head = pushes.last().map(|push| push.at);
+    for push in pushes {
+        let is_lacked = Some(push.at) == head || open.contains(&push.at);
+        lacks_earlier |= is_lacked;
+        if !lacks_earlier {
+            start = Position { commit: None, ..push.position() };
+        }
+        if is_lacked || !lacks_earlier {
             push.concerned.insert(index);
         }
     }
+    let estate = &mut board.estates[index];
+    estate.is_removed = false;
+    estate.pin = (!settings.has_webhooks).then(|| start.clone());
+    estate.contents.applied = start.clone();
+    estate.contents.reached = start;
+    estate.rollback = None;
+    estate.due = None;
+    estate.touched = board.clock;
 }
 
 /// Makes new settings a change that needs a person. A plan could rule out a push, but not this.
@@ -87,11 +104,12 @@ fn bring_settings(board: &mut Board, index: EstateIndex, now: Tick) {
     if board.pushes(index).is_empty() {
         return;
     }
+    let has_target = board.target(index).commit.is_some();
     let estate = &mut board.estates[index];
     estate.follows.insert(now, Followed { since: now, run: None });
     estate.held_until = now;
     estate.touched = estate.touched.max(now);
-    if estate.settings.has_webhooks {
+    if has_target {
         estate.retarget(now, Cause::Settings);
     }
 }
@@ -100,8 +118,14 @@ fn bring_settings(board: &mut Board, index: EstateIndex, now: Tick) {
 pub(super) fn note_declared(
     board: &mut Board,
     branch: &BranchName,
+    settings_version: u64,
     depends_on: &BTreeMap<EstateReference, BTreeSet<EstateReference>>,
 ) {
+    let Some(declaring) = board.branches.get_mut(branch) else { return };
+    if declaring.declared_under > Some(settings_version) {
+        return;
+    }
+    declaring.declared_under = Some(settings_version);
     for (name, estate) in &mut board.estates {
         if estate.settings.branch.as_ref() == Some(branch) {
             let declared = depends_on.get(name).cloned().unwrap_or_default();

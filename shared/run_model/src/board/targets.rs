@@ -37,6 +37,7 @@ pub(super) fn note_push(board: &mut Board, news: &PushNews) -> bool {
         }
     };
     branch.count += 1;
+    branch.declared_under = None;
     branch.pushes.push(Push {
         at,
         before: news.before.as_ref().map(|head| head.commit.clone()),
@@ -113,7 +114,7 @@ pub(super) fn note_request(board: &mut Board, order: &Order, request: &Request) 
     }
 }
 
-fn position(board: &Board, index: EstateIndex, requested: &RequestedCommit) -> Position {
+pub(super) fn position(board: &Board, index: EstateIndex, requested: &RequestedCommit) -> Position {
     let (commit, end) = match requested {
         RequestedCommit::Head => return board.head_position(index),
         RequestedCommit::Applied => return board.estates[index].contents.applied.clone(),
@@ -136,7 +137,13 @@ fn position(board: &Board, index: EstateIndex, requested: &RequestedCommit) -> P
 }
 
 /// Makes a requested commit the target if the request is a rollback, or there are no webhooks.
-fn aim(board: &mut Board, index: EstateIndex, run: &Run, change: Tick, wants_rollback: bool) {
+pub(super) fn aim(
+    board: &mut Board,
+    index: EstateIndex,
+    run: &Run,
+    change: Tick,
+    wants_rollback: bool,
+) {
     let estate = &board.estates[index];
     let has_webhooks = estate.settings.has_webhooks;
     let reached = estate.contents.reached.reach;

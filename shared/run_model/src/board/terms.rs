@@ -54,7 +54,7 @@ pub enum Cause {
     /// This run was lost.
     Outage(RunId),
     RollbackDeclined,
-    /// The estate is new, or has another branch or other `paths`.
+    /// The estate is new, has another branch or other `paths`, or may read a renamed estate.
     Settings,
     /// The board was converted or restored.
     Restore,
