@@ -66,7 +66,8 @@ pub(super) struct Position {
     pub(super) commit: Option<String>,
     /// It has all of this push.
     pub(super) push: Tick,
-    /// It has a part of this one, which differs only for a commit in the middle of a push.
+    /// It may have parts of those up to this one. The two differ for a commit in the middle of a
+    /// push, and for an unknown one.
     pub(super) reach: Tick,
 }
 

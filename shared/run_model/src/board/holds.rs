@@ -67,7 +67,7 @@ impl<'b> Rules<'b> {
         let is_upload = run.kind == Kind::Upload;
         let is_revert = run.kind == Kind::Revert;
         let reached = &facts.contents.reached.commit;
-        let is_unplaced = run.position.commit.is_none() || run.position.reach == Tick::default();
+        let is_unplaced = run.position.push == Tick::default();
         let has_turn = !awaited.intersects(&place.up_to_stages);
         for (reason, holds) in [
             // The board cannot tell what such a commit lacks.

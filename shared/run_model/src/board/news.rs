@@ -167,7 +167,7 @@ pub enum RequestedCommit {
     Head,
     /// For a destroy, a refresh, an adoption or an automatic revert.
     Applied,
-    /// A commit that was the head. Note its push first: an unknown one counts as older than all.
+    /// A commit that was the head. Note its push first: a run of an unknown one needs a person.
     Pushed(String),
     /// A commit in the middle of the push that ends with `push`.
     Within { commit: String, push: String },

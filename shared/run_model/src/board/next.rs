@@ -80,9 +80,8 @@ fn step(rules: &Rules<'_>, estate: EstateIndex, run: &Run, is_busy: bool) -> Opt
 
 fn is_replaced(rules: &Rules<'_>, estate: EstateIndex, run: &Run, awaited: &EstateSet) -> bool {
     let board = rules.waits.board;
-    // A person may submit an older commit on purpose, so only a push after the run counts.
     let target = board.target(estate).push;
-    if run.kind != Kind::Full || !board.has_between(estate, run.number, target) {
+    if run.kind != Kind::Full || !board.has_between(estate, run.position.reach, target) {
         return false;
     }
     // The readers may move on to the newer push, and must not apply it first.
@@ -93,5 +92,6 @@ fn is_replaced(rules: &Rules<'_>, estate: EstateIndex, run: &Run, awaited: &Esta
         && awaited.is_empty()
         && !board.estates[estate].settings.is_paused
         && !rules.needs_person(estate, run, awaited);
+    // A person may submit an older commit on purpose, so only a push after the run counts.
     !finishes && board.between(estate, run.number, target).any(|push| push.known.contains(estate))
 }

@@ -61,8 +61,7 @@ pub(super) fn note_settings(board: &mut Board, settings: &Settings) {
     }
 }
 
-/// A new estate lacks the head, and may lack any push that another estate lacks. The pushes before
-/// those may concern it too, so that a rollback undoes them.
+/// A new estate lacks the head, and may lack any push that another estate lacks.
 fn join_branch(
     board: &mut Board,
     index: EstateIndex,
@@ -74,29 +73,24 @@ fn join_branch(
         push.concerned.remove(index);
         push.known.remove(index);
     }
-    board.estates[index].settings = settings.clone();
-    let mut start = Position::default();
-    let mut lacks_earlier = false;
-    let pushes = board.pushes_mut(index);
-    let head = pushes.last().map(|push| push.at);
-    for push in pushes {
-        let is_lacked = Some(push.at) == head || open.contains(&push.at);
-        lacks_earlier |= is_lacked;
-        if !lacks_earlier {
-            start = Position { commit: None, ..push.position() };
-        }
-        if is_lacked || !lacks_earlier {
-            push.concerned.insert(index);
-        }
-    }
     let estate = &mut board.estates[index];
+    estate.settings = settings.clone();
     estate.is_removed = false;
-    estate.pin = (!settings.has_webhooks).then(|| start.clone());
-    estate.contents.applied = start.clone();
-    estate.contents.reached = start;
+    estate.contents.applied = Position::default();
+    estate.contents.reached = Position::default();
+    estate.pin = (!settings.has_webhooks).then(Position::default);
     estate.rollback = None;
     estate.due = None;
     estate.touched = board.clock;
+    let pushes = board.pushes_mut(index);
+    for push in pushes.iter_mut().filter(|push| open.contains(&push.at)) {
+        push.concerned.insert(index);
+    }
+    // The head stands for all earlier pushes, so a rollback to before it undoes something.
+    if let Some(head) = pushes.last_mut() {
+        head.concerned.insert(index);
+        head.known.insert(index);
+    }
 }
 
 /// Makes new settings a change that needs a person. A plan could rule out a push, but not this.

@@ -127,9 +127,10 @@ pub(super) fn position(board: &Board, index: EstateIndex, requested: &RequestedC
         let estate = &board.estates[index];
         let mut own = estate.pin.iter().chain([&estate.contents.applied]);
         let known = own.find(|position| position.commit.as_ref() == Some(commit));
-        return known
-            .cloned()
-            .unwrap_or(Position { commit: Some(commit.clone()), ..Position::default() });
+        // Any other may be older than all pushes, or bring all that the estate lacks.
+        let reach = board.head_position(index).reach;
+        let unknown = Position { commit: Some(commit.clone()), push: Tick::default(), reach };
+        return known.cloned().unwrap_or(unknown);
     };
     let whole = if commit == end { pushes.get(found) } else { pushes[..found].last() };
     let push = whole.map(|push| push.at).unwrap_or_default();

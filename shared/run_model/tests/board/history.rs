@@ -62,13 +62,16 @@ pub(crate) struct Life {
     pub(crate) has: Commit,
     /// Each time that its objects matched a commit.
     pub(crate) matches: Vec<(Time, Commit)>,
-    /// The estates that it read at the last of those times.
+    /// Its objects at the last of those times.
+    matched: BTreeMap<Address, u32>,
+    /// The estates that it read then.
     pub(crate) inputs: Estates,
     /// The sources of all its blocks and inputs at those times.
     pub(crate) tested: BTreeSet<Commit>,
     /// The commits that it passed with an empty plan of a later one.
     pub(crate) passed: BTreeSet<Commit>,
-    /// Commits whose own run went wrong, with the objects that would make up for it.
+    /// Commits whose own run went wrong, with the objects that would make up for it. So does a
+    /// successful run of the same commit.
     pub(crate) refused: BTreeMap<Commit, BTreeMap<Address, u32>>,
     pub(crate) drifted: BTreeSet<Address>,
     /// The destroy, variable or upload that has changed it since it last matched.
@@ -207,7 +210,9 @@ impl History {
             let is_new = |source: &Commit| match address {
                 Address::Own(..) => *source > life.has,
                 // A new reader takes the outputs as they are.
-                Address::Input { from, .. } => life.inputs.contains(from),
+                Address::Input { from, .. } => {
+                    life.inputs.contains(from) && life.matched.get(address) != object.value.as_ref()
+                }
             };
             commits.extend(object.source.filter(is_new));
         }
@@ -287,7 +292,8 @@ impl History {
         life.matches.push((now, commit));
         life.inputs = inputs;
         life.tested.extend(proposal.wanted.values().filter_map(|object| object.source));
-        life.refused.retain(|_, wanted| *wanted != objects);
+        life.refused.retain(|refused, wanted| *refused != commit && *wanted != objects);
+        life.matched = objects;
         life.drifted.clear();
         life.apart = None;
         life.joined = None;

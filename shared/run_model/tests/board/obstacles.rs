@@ -39,16 +39,18 @@ fn has_cause(
     let commit = run.commit.map_or(0, commit_of);
     let named: Estates = hold.estates.iter().map(|name| Layout::estate(name)).collect();
     let staging = layout.in_earlier_stages(estate);
-    let has_gone_beyond = |other: &Estate| {
-        let life = &history.lives[other];
-        life.best() > commit || life.applies.iter().any(|(_, applied, _)| *applied > commit)
-    };
-    // A forgotten commit counts as older than all.
+    // A forgotten commit may be older than all others.
     let repository = &history.repository;
     let later = repository.range(estate.branch(), commit, repository.head(estate.branch()));
     let is_forgotten = later.len() >= history.remembered_pushes;
+    let has_gone_beyond = |other: &Estate| {
+        let life = &history.lives[other];
+        is_forgotten
+            || life.best() > commit
+            || life.applies.iter().any(|(_, applied, _)| *applied > commit)
+    };
     match hold.reason {
-        Reason::UndoesPush => has_gone_beyond(&estate) || is_forgotten,
+        Reason::UndoesPush => has_gone_beyond(&estate),
         Reason::UndoesRun(kind) => {
             let last_match = life.matches.last().map_or(0, |(time, _)| *time);
             life.applies.iter().any(|(time, _, applied)| *applied == kind && *time > last_match)

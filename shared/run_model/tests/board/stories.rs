@@ -6,7 +6,7 @@ use crate::layout::Estate::{
     self, ProdApp, ProdDb, ProdNet, Shared, StagingApp, StagingDb, StagingNet,
 };
 use crate::layout::{ESTATES, Layout};
-use crate::repository::Block::{self, FailsToApply, Output, Queue, Resource, Worker};
+use crate::repository::Block::{self, FailsToApply, Output, Queue, RemoteState, Resource, Worker};
 use crate::repository::{Commit, Edit, File};
 use crate::search::usual_layout;
 use crate::team::Page;
@@ -494,12 +494,103 @@ fn outputs_reach_the_readers_of_a_renamed_estate() {
 
 #[test]
 fn a_rollback_to_before_an_estate_was_added_is_held() {
+    // After many pushes, the board has forgotten all that concern the estate.
+    for later_pushes in [1, 8] {
+        let mut story = Story::new(&[]);
+        story.configure(|layout| layout.present.retain(|estate| *estate != Shared));
+        story.push(&[set(Shared, Resource(0), 2)]);
+        for value in 0..later_pushes {
+            story.push(&readme(value));
+        }
+        story.configure(|layout| layout.present.extend([Shared]));
+        story.finish();
+        story.request(&[Shared], FIRST, Kind::Full);
+        assert_eq!(story.status(Shared), Running(OnHold));
+    }
+}
+
+#[test]
+fn a_run_waits_while_an_apply_is_changing_its_inputs() {
     let mut story = Story::new(&[]);
-    story.configure(|layout| layout.present.retain(|estate| *estate != Shared));
+    story.push_only(&[set(Shared, Output, 2)]);
+    story.wait_for_apply(Shared);
+    let slow = std::mem::take(&mut story.0.work);
+    story.push(&[set(StagingApp, Resource(0), 2)]);
+    assert_eq!(story.status(StagingApp), Running(Queued));
+    story.0.work = slow;
+    story.wait();
+    assert_eq!(story.status(StagingApp), UpToDate);
+}
+
+#[test]
+fn a_stale_saved_plan_neither_replaces_a_run_nor_pins_its_commit() {
+    let mut story = Story::new(&[Shared]);
     story.push(&[set(Shared, Resource(0), 2)]);
-    story.push(&readme(1));
-    story.configure(|layout| layout.present.extend([Shared]));
+    let saved = story.0.signed_plans.last().unwrap().clone();
+    story.approve(Shared);
+    story.push(&[set(Shared, Resource(0), 3)]);
+    story.0.apply_saved_plan(saved);
+    story.wait();
+    story.approve(Shared);
+    assert_eq!(story.version(Shared), 3);
+}
+
+#[test]
+fn a_plan_that_discovers_a_busy_upstream_estate_is_made_again_after_it() {
+    let mut story = Story::new(&[Shared]);
+    let reads = set(StagingNet, RemoteState(Shared), 1);
+    story.push(&[reads, set(StagingNet, Resource(0), 2), set(Shared, Resource(0), 2)]);
+    assert_eq!(story.status(StagingNet), Running(Queued));
+    let approved = story.0.history.now;
+    story.approve(Shared);
+    let applied = story.0.signed_plans.last().unwrap();
+    assert!(applied.estate == StagingNet && applied.job_began > approved);
+}
+
+#[test]
+fn a_plan_that_discovers_an_upstream_estate_is_void_if_that_has_changed_meanwhile() {
+    let mut story = Story::new(&[Shared]);
+    story.push(&[set(Shared, Output, 2)]);
+    story.push_only(&[set(StagingNet, RemoteState(Shared), 1)]);
+    work(&mut story.0);
+    let late = std::mem::take(&mut story.0.inbox);
+    story.approve(Shared);
+    story.0.inbox = late;
     story.finish();
-    story.request(&[Shared], FIRST, Kind::Full);
-    assert_eq!(story.status(Shared), Running(OnHold));
+    assert!(story.is_done());
+}
+
+#[test]
+fn declarations_from_before_a_renaming_are_ignored_after_it() {
+    let mut story = Story::new(&[]);
+    let head = story.0.board.head(&story.0.history.layout.branch(0)).unwrap();
+    let old = story.0.declarations(0, head.clone());
+    story.configure(|layout| layout.renamings.extend([(Shared, 1)]));
+    let new = story.0.declarations(0, head);
+    story.0.board.decide([&new]);
+    let mut board = story.0.board.clone();
+    board.decide([&old]);
+    assert_eq!(board, story.0.board);
+}
+
+#[test]
+fn a_submitted_removal_gives_way_to_a_later_push_that_its_reader_needs() {
+    let mut story = Story::new(&[Shared, StagingApp]);
+    let removal = story.push(&[unset(Shared, Resource(0)), set(StagingApp, Resource(0), 2)]);
+    story.push(&[set(Shared, Queue(2), 1), set(StagingApp, Worker(2), 1)]);
+    story.request(&[Shared], removal, Kind::Full);
+    story.finish();
+    assert_eq!(story.status(Shared), UpToDate);
+}
+
+#[test]
+fn a_run_of_a_forgotten_commit_still_waits_for_staging() {
+    let mut story = Story::new(&APPS);
+    story.push(&release(2));
+    let forgotten = story.push(&readme(0));
+    for value in 1..8 {
+        story.push(&readme(value));
+    }
+    story.request(&[ProdApp], forgotten, Kind::Partial);
+    assert!(story.page(ProdApp).is_waiting);
 }
