@@ -1,7 +1,6 @@
 //! Stores in memory, whose calls are counted and delayed like the requests that S3 needs for them.
 
 use super::meter::{Meter, Unit};
-use super::time::Time;
 use async_trait::async_trait;
 use aws_config::SdkConfig;
 use backends::StoreEnvironment;
@@ -18,6 +17,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use test_environment::Nowhere;
+use test_environment::time::Time;
 use test_kit::{HookedStore, ReadSize, StoreCall};
 use tokio::sync::Semaphore;
 

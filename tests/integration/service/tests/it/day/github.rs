@@ -3,7 +3,6 @@
 use super::meter::{Meter, Unit};
 use super::repository::Repository;
 use super::size::Size;
-use super::time::Time;
 use async_trait::async_trait;
 use bytes::Bytes;
 use engine_model::environment::clock::Clock;
@@ -13,6 +12,7 @@ use serde_json::json;
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
+use test_environment::time::Time;
 use test_runs::fake_host::response;
 
 /// The assumed time of a request.

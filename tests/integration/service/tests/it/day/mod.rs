@@ -10,7 +10,6 @@ mod repository;
 mod size;
 mod stack;
 mod team;
-mod time;
 
 use meter::{Counts, Unit};
 use size::{FULL, Size};

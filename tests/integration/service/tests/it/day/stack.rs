@@ -5,7 +5,6 @@ use super::github::GitHub;
 use super::meter::{Meter, Unit};
 use super::repository::{Repository, SECRET};
 use super::size::Size;
-use super::time::Time;
 use crate::reports::access::AppKey;
 use crate::steps::{Scene, scene};
 use async_trait::async_trait;
@@ -37,6 +36,7 @@ use state_machine::{
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
+use test_environment::time::Time;
 use tokio::sync::Semaphore;
 use vcs::host::{AppTokens, RepositoryHosts};
 

@@ -4,7 +4,6 @@ use super::meter::Counts;
 use super::repository::{Files, Repository};
 use super::size::Size;
 use super::stack::Stack;
-use super::time::Time;
 use engine_model::environment::clock::{Clock, moment};
 use engine_model::environment::identifiers::Principal;
 use futures::future::join_all;
@@ -15,6 +14,7 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
+use test_environment::time::Time;
 
 /// The time between two scheduled checks, and between a person's looks at a rollout.
 const TICK: Duration = Duration::from_mins(5);

@@ -13,8 +13,9 @@ const START: Timestamp = Timestamp::constant(1_767_225_600, 0);
 /// In an unoptimized build, a step needs more stack than a test thread has.
 const STACK: usize = 32 << 20;
 
+/// A clock for the tasks of [`Time::run`]. Clones are the same clock.
 #[derive(Clone, Default)]
-pub(super) struct Time(Arc<Mutex<Timers>>);
+pub struct Time(Arc<Mutex<Timers>>);
 
 #[derive(Default)]
 struct Timers {
@@ -24,7 +25,7 @@ struct Timers {
 
 impl Time {
     /// Runs a future, and the tasks that it spawns, on this thread.
-    pub(super) fn run<T: 'static>(&self, work: impl Future<Output = T> + 'static) -> T {
+    pub fn run<T: 'static>(&self, work: impl Future<Output = T> + 'static) -> T {
         let time = self.clone();
         let runtime = Builder::new_current_thread()
             .enable_time()
