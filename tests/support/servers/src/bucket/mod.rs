@@ -94,6 +94,11 @@ impl BucketServer {
         format!("http://{}", self.address)
     }
 
+    /// Responds to a request without a connection, for a client that runs in simulated time.
+    pub fn respond(&self, head: &Parts, body: Bytes) -> Answer {
+        self.state().answer(head, body)
+    }
+
     /// Every request since the start or the last call.
     pub fn take_received(&self) -> Vec<Received> {
         std::mem::take(&mut self.state().received)
