@@ -110,11 +110,18 @@ impl<'b> Waits<'b> {
         }
     }
 
-    /// The estates that lack any of these changes.
+    /// The estates that lack any of these changes, which are sorted.
     pub(super) fn lacking(&self, changes: &[Tick]) -> EstateSet {
         let mut estates = EstateSet::default();
-        for lacking in changes.iter().filter_map(|change| self.open.get(change)) {
-            estates.add_all(&lacking.all);
+        let Some(oldest) = changes.first() else { return estates };
+        // A run can carry nearly all open changes, so one pass beats a search for each.
+        let mut open = self.open.range(oldest..).peekable();
+        for change in changes {
+            while let Some((other, lacking)) = open.next_if(|(other, _)| *other <= change) {
+                if other == change {
+                    estates.add_all(&lacking.all);
+                }
+            }
         }
         estates
     }
@@ -150,7 +157,9 @@ impl<'b> Waits<'b> {
         let readers = self.concerned_readers(estate, run);
         let mut creators = plan.deletes.iter().filter_map(|name| self.creators.get(name.as_str()));
         let is_move = creators.any(|creators| creators.intersects(&readers));
-        (run.kind == Kind::Full && !is_move).then_some(removal)
+        // After a destroy, the run's next plan will create everything.
+        let is_destroyed = self.board.estates[estate].contents.is_destroyed;
+        (run.kind == Kind::Full && !is_move && !is_destroyed).then_some(removal)
     }
 
     /// The readers that have to go before a run, because it is a removal.

@@ -85,6 +85,8 @@ pub(crate) struct Life {
     pub(crate) joined: Option<Time>,
     /// When it was last added or renamed.
     pub(crate) last_joined: Time,
+    /// The head at that time. It is not charged with earlier commits.
+    pub(crate) first_head: Commit,
     /// When its last pause ended, and the head at that time.
     pub(crate) resumed: Option<(Time, Commit)>,
     /// When the board was restored, until it applies a full run.
@@ -237,7 +239,8 @@ impl History {
         let is_own_run = commits.contains(&commit)
             && self.repository.touches(commit, estate)
             && !changes.keys().any(|address| address.is_input());
-        if is_own_run && commit > self.lives[&estate].best() {
+        let life = &self.lives[&estate];
+        if is_own_run && commit > life.best() && commit >= life.first_head {
             self.life(estate).refused.insert(commit, values(wanted));
         }
         let lifted_by = Some(values(wanted));

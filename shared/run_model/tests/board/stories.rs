@@ -594,3 +594,17 @@ fn a_run_of_a_forgotten_commit_still_waits_for_staging() {
     story.request(&[ProdApp], forgotten, Kind::Partial);
     assert!(story.page(ProdApp).is_waiting);
 }
+
+#[test]
+fn a_reader_waits_for_an_estate_that_is_destroyed_while_its_removal_waits() {
+    let mut story = Story::new(&[StagingDb]);
+    story.push(&QUEUES.map(|(estate, block)| unset(estate, block)));
+    story.0.request_in_place(StagingNet, Kind::Destroy);
+    story.wait();
+    story.approve_only(StagingNet);
+    while story.status(StagingNet) == Running(Applying) {
+        work(&mut story.0);
+        story.0.fold().unwrap();
+    }
+    assert!(story.page(StagingDb).is_waiting);
+}

@@ -418,6 +418,7 @@ impl World {
             {
                 life.joined = Some(now);
                 life.last_joined = now;
+                life.first_head = head;
                 life.inputs.clear();
                 life.refused.clear();
                 self.unplanned.insert(estate, head);
