@@ -101,9 +101,7 @@ pub fn commit_in(directory: &Path, variables: Variables<'_>) -> Option<SourceCom
     let Some((_, job)) = job else { return Some(head) };
     // A job can check out another commit than the one that has started it. For a pull request,
     // that is usually its head instead of its test merge.
-    let is_pull_request =
-        job.branch.as_ref().is_some_and(|branch| branch.name.starts_with("refs/"));
-    if head.hash.starts_with(&job.hash) || is_pull_request && head.branch.is_none() {
+    if head.hash.starts_with(&job.hash) || job.is_of_pull_request() && head.branch.is_none() {
         head.branch = job.branch.or(head.branch);
         head.repository = head.repository.or(job.repository);
     }
@@ -174,11 +172,17 @@ fn head_of_clone(directory: &Path) -> Option<SourceCommit> {
     let arguments = ["rev-parse", "--is-shallow-repository", "--symbolic-full-name", "HEAD"];
     let facts = output_lines(directory, &arguments);
     let is_shallow = facts.first().is_none_or(|is_shallow| is_shallow != "false");
+    let mut parents = Vec::from_iter(head.parents.iter().map(ToString::to_string));
     if is_shallow && ancestors.is_empty() {
-        ancestors = parents_of_head(directory);
+        parents = parents_of_head(directory);
+        ancestors.clone_from(&parents);
     }
-    let has_merge =
-        history.iter().any(|commit| commit.is_merge) || earlier.is_empty() && ancestors.len() > 1;
+    let is_merge = parents.len() > 1;
+    let has_gaps =
+        is_shallow && (is_merge || earlier.iter().any(|commit| commit.parents.len() > 1));
+    // A shallow clone hides the parents of its last commits. No gap comes before the first of them.
+    let first_cut = history.iter().position(|commit| commit.parents.is_empty());
+    let base = parents.first().filter(|_| is_merge);
     for ancestor in &mut ancestors {
         ancestor.truncate(ANCESTOR_DIGITS);
     }
@@ -189,7 +193,9 @@ fn head_of_clone(directory: &Path) -> Option<SourceCommit> {
         branch: branch.map(|name| Branch { name: name.to_owned(), is_at_host: false }),
         time: Some(head.time),
         ancestors,
-        has_gaps: is_shallow && has_merge,
+        has_gaps,
+        before_gaps: has_gaps.then_some(first_cut.unwrap_or(earlier.len())),
+        base: base.map(|hash| hash.chars().take(ANCESTOR_DIGITS).collect()),
     })
 }
 
@@ -197,7 +203,7 @@ fn head_of_clone(directory: &Path) -> Option<SourceCommit> {
 struct ListedCommit<'a> {
     time: i64,
     hash: &'a str,
-    is_merge: bool,
+    parents: Vec<&'a str>,
 }
 
 impl<'a> ListedCommit<'a> {
@@ -205,6 +211,6 @@ impl<'a> ListedCommit<'a> {
         let mut words = line.split(' ');
         let time = words.next()?.parse().ok()?;
         let hash = words.next()?;
-        Some(ListedCommit { time, hash, is_merge: words.count() > 1 })
+        Some(ListedCommit { time, hash, parents: words.collect() })
     }
 }

@@ -28,6 +28,12 @@ pub struct SourceCommit {
     /// Whether `ancestors` may lack a commit between this one and a listed one, as in a shallow
     /// clone of a merge.
     pub has_gaps: bool,
+    /// If there are gaps, how many of `ancestors` come before the first one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub before_gaps: Option<usize>,
+    /// If this is a merge, the abbreviated hash of the commit that it has merged into.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub base: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -86,15 +92,33 @@ impl SourceCommit {
     /// Whether this commit, which may be a pull request's, was made on top of `other`. If a shallow
     /// clone does not show that, a newer commit is taken to be.
     fn builds_on(&self, other: &SourceCommit) -> bool {
-        let is_newer = self.time.zip(other.time).is_some_and(|(own, other)| own > other);
-        self.includes(other) || is_newer && !self.is_known_to_lack(other)
+        self.includes(other) || other.is_older_than(self) && !self.is_known_to_lack(other)
     }
 
     /// Whether `other` is certainly not in this commit's history.
     fn is_known_to_lack(&self, other: &SourceCommit) -> bool {
-        let is_older = self.time.zip(other.time).is_some_and(|(own, other)| own < other);
+        // If it were, it would be listed before its own ancestors, unless it is in a gap.
+        let complete = if self.has_gaps { self.before_gaps.unwrap_or(0) } else { usize::MAX };
+        let has_forked =
+            self.ancestors.iter().take(complete).any(|ancestor| other.ancestors.contains(ancestor));
         !self.includes(other)
-            && (is_older || other.has_ancestor(self) || self.shares_ancestor_with(other))
+            && (self.is_older_than(other) || other.has_ancestor(self) || has_forked)
+    }
+
+    /// Whether this commit certainly lacks the merge of another pull request. That merge does not
+    /// include `other` itself if it is a test merge or gets squashed, so ancestors cannot show it.
+    fn precedes_merge_of(&self, other: &SourceCommit) -> bool {
+        let has_same_base = self.base.is_some() && self.base == other.base;
+        self.branch != other.branch && (self.is_older_than(other) || has_same_base)
+    }
+
+    fn is_older_than(&self, other: &SourceCommit) -> bool {
+        self.time.zip(other.time).is_some_and(|(own, other)| own < other)
+    }
+
+    /// Whether a CI system runs its job for a pull request.
+    pub fn is_of_pull_request(&self) -> bool {
+        self.branch.as_ref().is_some_and(|branch| branch.name.starts_with("refs/"))
     }
 
     fn includes(&self, other: &SourceCommit) -> bool {
@@ -108,9 +132,8 @@ impl SourceCommit {
         let planned_branch = planned.branch.as_ref().map(|branch| &branch.name);
         let is_elsewhere =
             if branch.is_some() { branch != planned_branch } else { self.hash != planned.hash };
-        let is_older = self.time.zip(planned.time).is_some_and(|(own, planned)| own < planned);
         is_elsewhere
-            && !is_older
+            && !self.is_older_than(planned)
             && !planned.has_ancestor(self)
             && !self.is_in_other_repository(planned)
     }
@@ -170,12 +193,28 @@ impl<'a> JobCommits<'a> {
         }
     }
 
-    /// Whether this is a pull request's plan that was made without a commit which was merged before
-    /// it. A pull request on top of another has that one's changes without its merge.
-    pub fn lacks_earlier_merge(self, other: JobCommits<'_>) -> bool {
-        self.merged.is_some_and(|merged| merged.is_known_to_follow(other.on_branch()))
-            && self.planned.is_known_to_lack(other.on_branch())
-            && !self.planned.includes(other.planned)
+    /// Whether this is a pull request's plan that was made without the changes of an earlier apply,
+    /// and so would undo them.
+    pub fn lacks_changes_of(self, other: JobCommits<'_>) -> bool {
+        let planned = self.planned;
+        let applied = other.on_branch();
+        // A pull request on top of another has that one's changes without its merge.
+        if planned.includes(other.planned) || planned.is_in_other_repository(applied) {
+            return false;
+        }
+        match self.merged {
+            Some(merged) => {
+                merged.is_known_to_follow(applied) && planned.is_known_to_lack(applied)
+                    || applied.is_of_pull_request() && planned.precedes_merge_of(applied)
+            }
+            // Open pull requests may replace each other on purpose, in a shared sandbox.
+            None => {
+                planned.is_of_pull_request()
+                    && !applied.is_of_pull_request()
+                    && applied.branch.as_ref().is_some_and(|branch| branch.is_at_host)
+                    && planned.is_known_to_lack(applied)
+            }
+        }
     }
 
     /// The order of this apply relative to `other`. The plans of two pull requests have the order

@@ -418,7 +418,7 @@ async fn load_and_plan(
     })
 }
 
-fn unknown_order(UndoneCommit { hash, run, principal }: &UndoneCommit) -> Diagnostic {
+fn unknown_order(UndoneCommit { hash, run, principal, .. }: &UndoneCommit) -> Diagnostic {
     let detail = format!(
         "Run {run} by {principal} has applied commit {hash:.7}, and nothing shows whether this \
          configuration is older. If it is, this plan undoes that commit. To have the order checked, \

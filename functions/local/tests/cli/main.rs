@@ -62,6 +62,7 @@ mod policy;
 mod project;
 mod providers;
 mod provisioners;
+mod pull_request_order;
 mod pushing;
 mod questions;
 mod record_edits;

@@ -35,6 +35,27 @@ pub struct UndoneCommit {
     pub hash: String,
     pub run: RunId,
     pub principal: Principal,
+    /// Whether the plan is a pull request's that lacks this commit. Neither then has both changes.
+    #[serde(default)]
+    pub is_beside: bool,
+}
+
+impl UndoneCommit {
+    /// Says how a plan of `planned` relates to this commit, as a clause that follows "it".
+    pub fn relation_to(&self, planned: &SourceCommit) -> String {
+        let UndoneCommit { hash, run, principal, is_beside } = self;
+        if *is_beside {
+            format!(
+                "is for commit {planned}, which lacks commit {hash:.7} that run {run} by \
+                 {principal} has applied"
+            )
+        } else {
+            format!(
+                "is for commit {planned}, but run {run} by {principal} has applied the later \
+                 commit {hash:.7}"
+            )
+        }
+    }
 }
 
 /// Whether a plan may undo a later commit.
@@ -59,7 +80,7 @@ impl PlannedCommit {
 
     /// The warning that is shown with the plan, if it is a rollback.
     pub fn rollback_warning(&self) -> Option<Diagnostic> {
-        let UndoneCommit { hash, run, principal } = self.undoes.as_ref()?;
+        let relation = self.undoes.as_ref()?.relation_to(&self.commit);
         let condition = match self.consent {
             RollbackConsent::Missing => {
                 " It is applied only if you confirm it at the prompt, or make it with -rollback."
@@ -68,10 +89,8 @@ impl PlannedCommit {
             RollbackConsent::ByApproval => " It needs an approval.",
         };
         let detail = format!(
-            "It is for commit {}, but run {run} by {principal} has applied the later commit \
-             {hash:.7}. Applying it undoes the changes between them.{condition} If you do not want \
-             that, plan the latest commit instead.",
-            self.commit
+            "It {relation}. Applying it undoes the changes between them.{condition} If you do not \
+             want that, plan the latest commit instead."
         );
         Some(Diagnostic::warning("This plan is a rollback", detail))
     }

@@ -164,13 +164,21 @@ impl Rivals<'_> {
         self.verdict(RejectCode::Stale, rival, "has applied").remedy(remedy)
     }
 
-    fn rolls_back(&self, UndoneCommit { hash, run, principal }: &UndoneCommit) -> Verdict {
-        let message = format!(
-            "the plan is a rollback that was not requested: it is for commit {}, but run {run} by \
-             {principal} has applied the later commit {hash:.7}",
-            self.planned.commit
-        );
-        Verdict::reject(Stage::Records, RejectCode::Stale, message).remedy(use_later_commit(hash))
+    fn rolls_back(&self, undone: &UndoneCommit) -> Verdict {
+        let relation = undone.relation_to(&self.planned.commit);
+        let message = format!("the plan is a rollback that was not requested: it {relation}");
+        let remedy = if undone.is_beside {
+            format!(
+                "plan a commit that has both changes: the pull request on top of the current \
+                 branch, or the branch's latest commit after the merge. Only to undo commit \
+                 {:.7}, {}",
+                undone.hash,
+                Remedy::RollBack
+            )
+        } else {
+            use_later_commit(&undone.hash)
+        };
+        Verdict::reject(Stage::Records, RejectCode::Stale, message).remedy(remedy)
     }
 
     fn verdict(&self, code: RejectCode, rival: &Rival, verb: &str) -> Verdict {

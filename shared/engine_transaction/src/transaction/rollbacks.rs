@@ -63,11 +63,13 @@ pub(super) fn direction<'a>(
             hash: apply.commits().on_branch().hash.clone(),
             run: apply.run.clone(),
             principal: apply.principal.clone(),
+            is_beside: false,
         };
-        if theirs.is_known_to_follow(ours)
-            || apply.has_changes && own.lacks_earlier_merge(apply.commits())
-        {
+        if theirs.is_known_to_follow(ours) {
             return Direction::Rollback(undone);
+        }
+        if apply.has_changes && own.lacks_changes_of(apply.commits()) {
+            return Direction::Rollback(UndoneCommit { is_beside: true, ..undone });
         }
         let order = theirs.order(ours);
         if order == CommitOrder::Same
