@@ -44,14 +44,6 @@ pub(super) struct LooseKey {
     pub(super) is_partial: bool,
 }
 
-impl LooseKey {
-    /// The key, if it has all of an object's identifying arguments and not only its name.
-    pub(super) fn into_whole(self) -> Option<Key> {
-        let has_name = NAMES.iter().any(|name| self.values.contains_key(&pointer(name)));
-        (!self.is_partial && !has_name).then_some(self.values)
-    }
-}
-
 /// Adds the keys to the inputs that planning has recorded.
 pub(crate) fn record_object_keys(context: &EvalContext, plan: &Plan) {
     let Some(recording) = &context.inputs.recording else { return };
@@ -171,6 +163,58 @@ pub(super) fn loose_key(
         }
     }
     Some(key)
+}
+
+/// The key of a new object whose type has no name. Its strings alone may only name a parent, such
+/// as a route table's network, so the key has its other arguments too.
+pub(super) fn nameless_key(context: &EvalContext, change: &ResourceInstanceChange) -> Option<Key> {
+    let mut key = whole_loose_key(context, change).filter(|key| !has_name(key))?;
+    for name in public_arguments(context, change, |_| true)? {
+        let value = value_at(&change.after, &name).filter(|value| !value.is_null());
+        if let Some(value) = value.filter(Value::is_wholly_known) {
+            key.insert(pointer(&name), to_json(&value)?);
+        }
+    }
+    Some(key)
+}
+
+/// The name of a new object, with its required arguments, which usually say where the name is
+/// unique. `None` if one of them is unknown.
+pub(super) fn scoped_name(context: &EvalContext, change: &ResourceInstanceChange) -> Option<Key> {
+    let mut key = whole_loose_key(context, change).filter(has_name)?;
+    let is_scope =
+        |argument: &Attribute| argument.required && argument.implied_type() == Type::String;
+    for name in public_arguments(context, change, is_scope)? {
+        let value = value_at(&change.after, &name).filter(Value::is_wholly_known)?;
+        key.insert(pointer(&name), to_json(&value)?);
+    }
+    Some(key)
+}
+
+fn whole_loose_key(context: &EvalContext, change: &ResourceInstanceChange) -> Option<Key> {
+    loose_key(context, change).filter(|key| !key.is_partial).map(|key| key.values)
+}
+
+fn has_name(key: &Key) -> bool {
+    NAMES.iter().any(|name| key.contains_key(&pointer(name)))
+}
+
+/// The selected arguments of a change's type, except secrets and contents.
+fn public_arguments(
+    context: &EvalContext,
+    change: &ResourceInstanceChange,
+    is_selected: fn(&Attribute) -> bool,
+) -> Option<Vec<String>> {
+    let schemas = context.pool.schema(&change.provider.provider)?;
+    let mut names = Vec::new();
+    for (name, attribute) in &schemas.resources.get(&change.address.resource.ty)?.block.attributes {
+        let is_argument = attribute.required || attribute.optional;
+        let is_public = !attribute.sensitive && !CONTENTS.contains(&&**name);
+        if is_argument && is_public && is_selected(attribute) {
+            names.push(name.to_string());
+        }
+    }
+    Some(names)
 }
 
 /// Whether each create of a type returns a new secret, as that of an access key does. Objects with

@@ -31,7 +31,12 @@ const NAMELESS: Kind = ("other_member", "member");
 const IDENTIFIED: Kind = ("other_route", "destination");
 /// Its create returns a secret.
 const CREDENTIAL: Kind = ("other_key", "user");
-const KINDS: [Kind; 6] = [LISTED, NAMED, NAMED_V2, NAMELESS, IDENTIFIED, CREDENTIAL];
+/// Only its tags distinguish it from the others of its network.
+const TAGGED: Kind = ("other_table", "network");
+/// Its name is unique only within its required `owner`.
+const SCOPED: Kind = ("other_subnet", "name");
+const KINDS: [Kind; 8] =
+    [LISTED, NAMED, NAMED_V2, NAMELESS, IDENTIFIED, CREDENTIAL, TAGGED, SCOPED];
 
 fn schema(kind: Kind) -> TypedSchema {
     let string = Attribute::plain(Type::String);
@@ -40,8 +45,12 @@ fn schema(kind: Kind) -> TypedSchema {
         CREDENTIAL => Attribute { sensitive: true, ..string.clone().computed() },
         _ => string.clone().computed(),
     };
-    let argument = string.optional();
-    let schema = flat([(kind.1, argument.clone()), ("owner", argument), ("chosen", chosen)]);
+    let owner = match kind {
+        TAGGED => Attribute::plain(Type::map(Type::String)).optional(),
+        SCOPED => string.clone().required(),
+        _ => string.clone().optional(),
+    };
+    let schema = flat([(kind.1, string.optional()), ("owner", owner), ("chosen", chosen)]);
     if kind != IDENTIFIED {
         return schema;
     }
@@ -259,6 +268,7 @@ fn commits() -> impl Strategy<Value = (Commit, Commit)> {
         if kind != NAMELESS {
             stories.push((kind, Variation::UnknownNames, true));
             stories.push((kind, Variation::OtherArgument, false));
+            stories.push((kind, Variation::OtherArgument, true));
         }
     }
     stories.push((NAMED, Variation::NewerType, false));
@@ -410,5 +420,25 @@ async fn other_renames_are_planned_with_a_warning() {
         let diagnostics = diagnostics_of_plan(&estate, &after).await;
         let warning = diagnostics.iter().next().unwrap();
         assert!(!diagnostics.has_errors() && warning.detail.contains(advice), "{diagnostics:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_guessed_key_refuses_only_what_may_be_one_object() {
+    for (kind, old_owner, new_owner, is_refused) in [
+        (NAMED, r#""blue""#, r#""green""#, true),
+        (SCOPED, r#""blue""#, r#""green""#, false),
+        (TAGGED, r#"{ zone = "a" }"#, r#"{ zone = "a" }"#, true),
+        (TAGGED, r#"{ zone = "a" }"#, r#"{ zone = "b" }"#, false),
+    ] {
+        let text = |label, owner| {
+            let plain = Commit::new(kind, label, Repetition::Blocks, &["a"]);
+            let commit = Commit { creates_first: true, has_user: true, ..plain };
+            commit.text().replace("lifecycle", &format!("owner = {owner}\nlifecycle"))
+        };
+        let estate = Cloud::default().estate();
+        estate.apply(&text("x", old_owner)).await;
+        let diagnostics = diagnostics_of_plan(&estate, &text("y", new_owner)).await;
+        assert_eq!(diagnostics.has_errors(), is_refused, "{kind:?}: {diagnostics:?}");
     }
 }

@@ -7,7 +7,9 @@ pub(crate) use namesakes::find_namesakes;
 pub(super) use namesakes::is_deleted_last;
 
 use super::graph::placeholder_key;
-use super::object_keys::{Certainty, issues_secret, key_at, key_with_certainty, loose_key};
+use super::object_keys::{
+    Certainty, Key, issues_secret, key_at, key_with_certainty, nameless_key, scoped_name,
+};
 use engine_evaluate::evaluation::EvalContext;
 use engine_evaluate::graph::Graph;
 use engine_evaluate::graph::vertex::Vertex;
@@ -33,13 +35,19 @@ type Creates<'a> = BTreeMap<Vec<String>, BTreeMap<String, (&'a ResourceInstanceC
 
 /// `graph` is a rehearsal of the plan's apply.
 pub(super) fn check(context: &EvalContext, plan: &Plan, graph: &Graph<Vertex>) -> Vec<Diagnostic> {
-    let mut creates = creates_by_key(context, plan);
+    let mut creates = creates_by_key(plan, |change| whole_key(context, change));
     let mut refused_moves = Vec::new();
     let mut refused_shifts = Vec::new();
     let mut moves = Vec::new();
     let mut shifts = Vec::new();
+    let mut deleted_last = Vec::new();
     for from in plan.effective_changes().filter(|change| change.deposed.is_none()) {
-        let Some((to, certainty)) = take_successor(&mut creates, from) else { continue };
+        let Some((to, certainty)) = take_successor(&mut creates, from) else {
+            if is_deleted_last(from) {
+                deleted_last.push(from);
+            }
+            continue;
+        };
         let can_move = from.action == Action::Delete && has_no_record(plan, to);
         let list = if !to.action.creates() {
             // An import keeps its object, so no order of calls helps.
@@ -60,6 +68,7 @@ pub(super) fn check(context: &EvalContext, plan: &Plan, graph: &Graph<Vertex>) -
         };
         list.push((&from.address, &to.address));
     }
+    refused_shifts.extend(overwritten_by_name(context, plan, graph, &deleted_last));
 
     let mut diagnostics = Vec::new();
     if !refused_moves.is_empty() {
@@ -73,8 +82,8 @@ pub(super) fn check(context: &EvalContext, plan: &Plan, graph: &Graph<Vertex>) -
                  `create_before_destroy` keeps the delete from going first. The create would fail, \
                  or overwrite the object that the delete then removes:{}\n\nTo keep the objects, \
                  leave each at its address, or give them new addresses with `moved` blocks, as when \
-                 a `count` becomes a `for_each`. To replace them, remove them and add them again in \
-                 two applies.",
+                 a `count` becomes a `for_each`. To replace them, or if a changed argument forces \
+                 that, remove them and add them again in two applies.",
                 listed(&refused_shifts, usize::MAX, shift)
             ),
         ));
@@ -92,13 +101,39 @@ pub(super) fn check(context: &EvalContext, plan: &Plan, graph: &Graph<Vertex>) -
     diagnostics
 }
 
+/// The objects that are deleted only after the create of another with their name. An optional
+/// argument may differ, such as a file's permissions.
+fn overwritten_by_name<'a>(
+    context: &EvalContext,
+    plan: &'a Plan,
+    graph: &Graph<Vertex>,
+    deleted_last: &[&'a ResourceInstanceChange],
+) -> Vec<Pair<'a>> {
+    let mut pairs = Vec::new();
+    if deleted_last.is_empty() {
+        return pairs;
+    }
+    let mut creates =
+        creates_by_key(plan, |change| Some((scoped_name(context, change)?, Certainty::Likely)));
+    for &from in deleted_last {
+        if let Some((to, _)) = take_successor(&mut creates, from)
+            && to.action.creates()
+            && !is_deleted_first(graph, from, to)
+            && !is_rotation(plan, to)
+        {
+            pairs.push((&from.address, &to.address));
+        }
+    }
+    pairs
+}
+
 /// Refuses a targeted plan that creates the object of an instance which it leaves out, and which is
 /// no longer declared. Both would have the object, and the next whole plan would delete it.
 pub(super) fn check_untargeted(context: &EvalContext, plan: &Plan) -> Option<Diagnostic> {
     if !plan.targeted {
         return None;
     }
-    let creates = creates_by_key(context, plan);
+    let creates = creates_by_key(plan, |change| whole_key(context, change));
     let planned = BTreeSet::from_iter(plan.changes.resources.iter().map(|change| &change.address));
     let mut pairs = Vec::new();
     for (address, instance) in &plan.prior.instances {
@@ -128,20 +163,23 @@ pub(super) fn check_untargeted(context: &EvalContext, plan: &Plan) -> Option<Dia
     (!pairs.is_empty()).then(|| refuse_moves(&pairs))
 }
 
+fn whole_key(context: &EvalContext, change: &ResourceInstanceChange) -> Option<(Key, Certainty)> {
+    key_with_certainty(context, change, &change.after)
+        .or_else(|| Some((nameless_key(context, change)?, Certainty::Likely)))
+}
+
 /// The imports, and the creates that give an instance another key, by type and provider.
-fn creates_by_key<'a>(
-    context: &EvalContext,
-    plan: &'a Plan,
-) -> BTreeMap<(&'a str, &'a ProviderConfigAddress), Creates<'a>> {
-    let mut creates = BTreeMap::<_, Creates<'a>>::new();
+fn creates_by_key(
+    plan: &Plan,
+    key_of: impl Fn(&ResourceInstanceChange) -> Option<(Key, Certainty)>,
+) -> BTreeMap<(&str, &ProviderConfigAddress), Creates<'_>> {
+    let mut creates = BTreeMap::<_, Creates<'_>>::new();
     for change in plan.effective_changes() {
         let is_import = plan.imports.contains_key(&change.address);
         if !is_import && !change.action.creates() {
             continue;
         }
-        let key = key_with_certainty(context, change, &change.after)
-            .or_else(|| Some((loose_key(context, change)?.into_whole()?, Certainty::Likely)));
-        let Some((key, certainty)) = key else { continue };
+        let Some((key, certainty)) = key_of(change) else { continue };
         let attributes = Vec::from_iter(key.into_keys());
         if let Some(digest) = key_at(&change.after, &attributes)
             && (is_import || key_at(&change.before, &attributes).as_ref() != Some(&digest))
