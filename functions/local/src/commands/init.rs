@@ -1,6 +1,6 @@
 //! `plumb init`: prepares the record store, and installs modules and providers.
 
-use super::{keep_records, modules};
+use super::{keep_records, modules, stored_dialect};
 use crate::cli_config;
 use crate::environment::ProcessEnvironment;
 use crate::failure::Failure;
@@ -73,6 +73,12 @@ async fn init(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     }
     let sources = Arc::new(Sources::new());
     let (mut root, mut diagnostics) = session.read_root(&sources);
+    if records && (diagnostics.has_errors() || stops_init(session, &root, &sources)) {
+        Box::pin(stored_dialect::correct_guess(session)).await?;
+        if root.dialect != session.dialect() {
+            (root, diagnostics) = session.read_root(&sources);
+        }
+    }
     // Check `required_version` first: other errors may only be due to the wrong language version.
     let unmet = unmet_versions(&root);
     if unmet.has_errors() && !session.load_inputs().ignore_required_version {
@@ -100,7 +106,11 @@ async fn init(session: &Session, flags: &Flags) -> Result<u8, Failure> {
             }
         }
         let existing = first_contact(session, &root.settings, &sources, flags).await?;
-        session.directory.save_estate_dialect(existing.dialect())?;
+        let mut dialect = existing.dialect();
+        if dialect.is_none() && existing != ExistingObjects::Elsewhere {
+            dialect = Box::pin(stored_dialect::find(session)).await;
+        }
+        session.directory.save_estate_dialect(dialect)?;
         existing
     } else {
         ExistingObjects::Ignored
@@ -138,6 +148,12 @@ async fn init(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         );
     }
     Ok(0)
+}
+
+/// Whether a root module without errors has a `required_version` or a backend that `init` refuses.
+fn stops_init(session: &Session, root: &Module, sources: &Arc<Sources>) -> bool {
+    unmet_versions(root).has_errors() && !session.load_inputs().ignore_required_version
+        || !root.has_computed_storage() && check_backend(&root.settings, sources).is_err()
 }
 
 /// Loads the modules that the tests' `run` blocks use, other than the module under test.

@@ -51,6 +51,7 @@ mod state_push;
 mod state_remove;
 mod state_replace_provider;
 mod state_restore;
+mod stored_dialect;
 mod taint;
 mod test;
 mod unknown;

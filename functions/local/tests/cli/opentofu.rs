@@ -111,6 +111,40 @@ fn a_migration_stores_the_dialect() {
 }
 
 #[test]
+fn a_new_workspace_has_the_dialect_of_the_others() {
+    for first in ["default", "staging"] {
+        let scene = Scene::new(&[("main.tf", OBJECT), ("a.tofu", "")]);
+        scene.succeed(&["workspace", "select", "-or-create", first]);
+        scene.succeed(&["apply", "-auto-approve"]);
+        remove(&scene, "a.tofu");
+        scene.succeed(&["workspace", "new", "prod"]);
+        scene.succeed(&["init"]);
+        scene.succeed(&["apply", "-auto-approve"]);
+        assert!(!destroys(&scene));
+    }
+}
+
+#[test]
+fn init_finds_the_dialect_of_files_that_only_opentofu_accepts() {
+    for text in [
+        "resource \"terraform_data\" \"b\" {\n lifecycle { enabled = true }\n}\n",
+        "locals { p = \"net.tfstate\" }\nterraform {\n backend \"local\" { path = local.p }\n}\n",
+    ] {
+        let scene = Scene::new(&[("main.tf", OBJECT), ("more.tf", text)]);
+        for _ in 0..2 {
+            assert_eq!(scene.run(&["init"]).code, 1);
+        }
+        scene.write("a.tofu", b"");
+        scene.succeed(&["init"]);
+        scene.succeed(&["apply", "-auto-approve"]);
+        remove(&scene, "a.tofu");
+        std::fs::remove_dir_all(scene.path().join(".terraform")).unwrap();
+        scene.succeed(&["init"]);
+        scene.succeed(&["plan", "-detailed-exitcode"]);
+    }
+}
+
+#[test]
 fn only_the_setting_changes_an_estates_dialect() {
     let scene = Scene::new(&[("main.tf", OBJECT)]);
     scene.succeed(&["apply", "-auto-approve"]);

@@ -6,8 +6,13 @@ use engine_model::source::DialectChoice;
 use language::Dialect;
 
 impl EstateHeader {
+    /// The dialect that a migration or an apply has stored.
+    pub fn dialect(&self) -> Option<Dialect> {
+        DIALECT.read(&self.unknown)
+    }
+
     pub(crate) fn choose_dialect(&mut self, choice: DialectChoice) {
-        let dialect = choice.over(DIALECT.read(&self.unknown));
+        let dialect = choice.over(self.dialect());
         DIALECT.write(&mut self.unknown, Some(&dialect));
     }
 }
@@ -16,7 +21,7 @@ impl EstateReading {
     /// The stored dialect. Until a migration or an apply has stored one, it is the one that the
     /// objects show, if any.
     pub fn dialect(&self) -> Option<Dialect> {
-        let stored = self.header.as_ref().and_then(|header| DIALECT.read(&header.unknown));
+        let stored = self.header.as_ref().and_then(EstateHeader::dialect);
         stored.or_else(|| self.state.evident_dialect())
     }
 }
