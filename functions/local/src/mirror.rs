@@ -9,6 +9,7 @@ use crate::session::Session;
 use crate::whole_file::{self, Readers};
 use async_trait::async_trait;
 use backends::RunError;
+use backends::error::StateSourceError;
 use backends::mirror_update::{LOCK_WAIT, Mirror, OUT_OF_DATE, Target, no_longer_mirrored};
 use backends::state_comparison::is_own_state;
 use backends::state_mirror::{MirrorError, MirrorObject, MirrorPlace, recognize};
@@ -49,10 +50,18 @@ const CHANGING: [&str; 14] = [
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Occasion {
     Success,
+    /// A successful import, which more imports may follow.
+    Import,
     /// The command has reported an error of its own.
     Failure,
     /// A plan has found the mirror out of date. It may have no permission to write.
     Plan,
+}
+
+impl Occasion {
+    fn is_success(self) -> bool {
+        matches!(self, Occasion::Success | Occasion::Import)
+    }
 }
 
 fn setting(session: &Session) -> Option<MirrorTable> {
@@ -122,6 +131,9 @@ pub(crate) fn is_reliable(
     header: &EstateHeader,
     state: &dyn StateBackend,
 ) -> bool {
+    if !header.unimported().is_empty() {
+        return false;
+    }
     match setting(session) {
         None => header.mirrors_state() && !state.is_local(),
         Some(MirrorTable::Backend) => !state.is_local(),
@@ -165,7 +177,7 @@ pub(crate) async fn keep_after(session: &Session, command: &str, code: u8) -> u8
     // A command that a deployment carries out has opened no store.
     let has_changed = CHANGING.contains(&command) && session.resolving.resolver.get().is_some();
     let occasion = if has_changed && code == 0 {
-        Occasion::Success
+        if command == "import" { Occasion::Import } else { Occasion::Success }
     } else if has_changed {
         Occasion::Failure
     } else if command == "plan" && session.resolving.found_outdated_mirror.load(Ordering::Relaxed) {
@@ -174,7 +186,7 @@ pub(crate) async fn keep_after(session: &Session, command: &str, code: u8) -> u8
         return code;
     };
     match Box::pin(update(session, occasion)).await {
-        Err(failure) if occasion == Occasion::Success => session.conclude(Err(failure), command),
+        Err(failure) if occasion.is_success() => session.conclude(Err(failure), command),
         Err(_) => {
             tracing::debug!("the mirror was not updated, because the estate cannot be read");
             code
@@ -217,7 +229,7 @@ async fn update(session: &Session, occasion: Occasion) -> Result<(), Failure> {
     let facts = CommandFacts::new(session, &resolution);
     let mirror = Mirror::new(facts.lookup(), &terraform, &estate, target);
     // A declined or refused apply may be of a branch whose settings are never merged.
-    if occasion == Occasion::Success || notice.is_some() {
+    if occasion.is_success() || notice.is_some() {
         let warning = mirror.follow_settings(&header).await.map_err(unreachable)?;
         session.reporter.report(notice.into_iter().chain(warning));
     }
@@ -230,11 +242,19 @@ async fn update(session: &Session, occasion: Occasion) -> Result<(), Failure> {
     let Err(error) = mirror.update(&header, lock_wait, &on_wait).await else { return Ok(()) };
     let detail = mirror.explain(&error, project_settings::FILE);
     match (occasion, error) {
-        (Occasion::Success, _) => return Err(Failure::error(OUT_OF_DATE, detail)),
+        (
+            Occasion::Import,
+            MirrorError::Records(RunError::StateSource(StateSourceError::Unimported { .. })),
+        )
+        | (Occasion::Plan, _) => {
+            session.reporter.report([Diagnostic::warning(OUT_OF_DATE, detail)])
+        }
+        (Occasion::Success | Occasion::Import, _) => {
+            return Err(Failure::error(OUT_OF_DATE, detail));
+        }
         // The command has failed for the same reason, such as an outage or an apply by Terraform.
         (Occasion::Failure, MirrorError::Records(error)) => return Err(error.into()),
         (Occasion::Failure, _) => session.reporter.report([Diagnostic::error(OUT_OF_DATE, detail)]),
-        (Occasion::Plan, _) => session.reporter.report([Diagnostic::warning(OUT_OF_DATE, detail)]),
     }
     Ok(())
 }

@@ -14,6 +14,7 @@ use crate::state_comparison::{
 };
 use crate::state_content::{StateVersion, emptied, fingerprint, has_content, parse};
 use crate::terraform::{BackendError, Held, StateBackend};
+use crate::unimported;
 use bytes::Bytes;
 use engine_model::state_file;
 use engine_transaction::estate::foreign::foreign_fields;
@@ -194,6 +195,7 @@ pub async fn give_back(
     let mut backup = None;
     if let Some(present) = present {
         let theirs = accounted_serial(estate, &header, &place, &present).await?;
+        unimported::require_none(estate, &header, &place, &present).await?;
         state.serial = state.serial.max(theirs.saturating_add(1));
         backup = estate.back_up_state(present).await?;
     }

@@ -29,6 +29,7 @@ pub mod state_source;
 pub mod stores;
 pub mod terraform;
 pub mod tfe_outputs;
+mod unimported;
 pub mod web_token;
 
 pub use environment::StoreEnvironment;

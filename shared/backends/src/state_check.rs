@@ -93,8 +93,9 @@ impl Caveat {
             ),
             Caveat::PointerOutdated { place } => format!(
                 "Terraform has rewritten or moved {place}, so a second migration or later changes \
-                 by Terraform could go unnoticed. To renew the pointer to the records, run \
-                 `{PLUMB} migrate`. To return to Terraform, run `{PLUMB} migrate -back`."
+                 by Terraform could go unnoticed. First import any objects that only that state \
+                 has. To renew the pointer to the records, run `{PLUMB} migrate`. To return to \
+                 Terraform, run `{PLUMB} migrate -back`."
             ),
         };
         Diagnostic::warning(self.summary(), detail)

@@ -18,6 +18,7 @@ use crate::terraform::{
     Absence, BackendError, BackendReader, BackendSettings, BackendState, LockHolder, StateBackend,
     StateObjects,
 };
+use crate::unimported;
 use engine_model::environment::clock::Clock;
 use engine_model::environment::identifiers::Principal;
 use engine_model::environment::random::Random;
@@ -411,11 +412,15 @@ impl TerraformState {
         };
         let Some(file) = self.read().await.ok().and_then(|state| state.file) else { return Ok(()) };
         let Some(fingerprint) = fingerprint(&file) else { return Ok(()) };
-        let has_own_changes = header.mirrors_state()
-            && matches!(compare(estate, &header, &file).await?, Comparison::Changed { .. });
-        estate.note_states(header, KnownState::Superseded, &[fingerprint]).await?;
-        // An update of the mirror would erase the objects that are still to be imported.
+        let has_own_changes =
+            matches!(compare(estate, &header, &file).await?, Comparison::Changed { .. });
         if has_own_changes {
+            unimported::note(estate, &file).await?;
+        }
+        let was_mirror = header.mirrors_state();
+        estate.note_states(header, KnownState::Superseded, &[fingerprint]).await?;
+        // An update of the mirror would also erase Terraform's changes of recorded objects.
+        if has_own_changes && was_mirror {
             estate.choose_mirror(false).await?;
         }
         Ok(())

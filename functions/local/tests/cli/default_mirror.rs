@@ -79,6 +79,63 @@ fn a_state_keeps_terraforms_changes_until_it_is_migrated_again() {
     assert_eq!(mirrored_output(&team), "1");
 }
 
+/// Makes these the objects of the state, as an apply by Terraform does.
+fn terraform_records(team: &Team, names: &[&str]) {
+    let resource = |name: &&str| {
+        let attributes = json!({ "id": name, "input": null, "output": null });
+        json!({
+            "mode": "managed", "type": "terraform_data", "name": name,
+            "provider": "provider[\"terraform.io/builtin/terraform\"]",
+            "instances": [{ "schema_version": 0, "attributes": attributes }],
+        })
+    };
+    let mut state = team.state();
+    state["serial"] = (state["serial"].as_u64().unwrap() + 1).into();
+    state["resources"] = names.iter().map(resource).collect();
+    team.put(&state);
+}
+
+#[test]
+fn a_state_keeps_its_objects_until_they_are_imported() {
+    for project in [NEXT_TO_STATE.to_owned(), with_setting("'backend'")] {
+        let team = Team::s3("default", "");
+        let scene = team.checkout(&project);
+        scene.succeed(&["migrate"]);
+        terraform_records(&team, &["first", "second"]);
+        let blocks = "resource terraform_data first {}\nresource terraform_data second {}\n";
+        scene.write("more.tf", blocks.as_bytes());
+        let has_second = || team.state().to_string().contains("second");
+
+        scene.succeed(&["init", "-keep-records"]);
+        scene.succeed(&["import", "terraform_data.first", "first"]);
+        assert!(has_second());
+        for command in [&["migrate"][..], &["migrate", "-back"]] {
+            scene.run(command).assert_refused("not been imported: terraform_data.second.");
+            assert!(has_second());
+        }
+
+        scene.succeed(&["import", "terraform_data.second", "second"]);
+        scene.write("more.tf", b"");
+        apply(&scene, "1");
+        assert!(mirrored_output(&team) == "1" && !has_second());
+    }
+}
+
+#[test]
+fn an_unwanted_object_is_removed_from_the_state_instead() {
+    let team = Team::s3("default", "");
+    let scene = migrated(&team);
+    apply(&scene, "1");
+    terraform_records(&team, &["unwanted"]);
+    scene.succeed(&["init", "-keep-records"]);
+    scene.run(&["migrate"]).assert_refused("terraform state rm");
+    terraform_records(&team, &[]);
+    scene.succeed(&["init", "-keep-records"]);
+    scene.succeed(&["migrate"]);
+    apply(&scene, "2");
+    assert_eq!(mirrored_output(&team), "2");
+}
+
 #[test]
 fn an_empty_apply_by_terraform_stops_nothing_while_the_mirror_is_behind() {
     let team = Team::s3("default", "");

@@ -197,6 +197,14 @@ pub enum StateSourceError {
         /// The state's current serial.
         serial: u64,
     },
+    /// Overwriting Terraform's state would lose objects that Terraform has created.
+    #[error(
+        "the state in {place} keeps its objects, because these have not been imported: {}.\n\n\
+         Import each at that address. If you do not want one, or it has another address now, run \
+         `terraform state rm ADDRESS` and then `{PLUMB} init -keep-records`",
+        addresses.join(", ")
+    )]
+    Unimported { place: String, addresses: Vec<String> },
     /// Terraform's state is marked as migrated to records that are not in the estate's store.
     #[error(
         "the state in {place} was handed over to the records in {:?} (estate {}), and may lack \
@@ -268,6 +276,7 @@ impl StateSourceError {
             StateSourceError::HandedOver { .. } => "The records are in another store",
             StateSourceError::RecordsGone { .. } => "The records are missing",
             StateSourceError::Forked { .. } => "The state has two sets of records",
+            StateSourceError::Unimported { .. } => "The state has objects that the records lack",
             StateSourceError::Diverged { .. } => {
                 "Terraform has changed the state since the migration"
             }

@@ -9,6 +9,7 @@ use crate::state_comparison::{has_lineage_of, has_same_objects, state_as_file};
 use crate::state_content::{StateVersion, fingerprint, parse};
 use crate::state_mirror::{MirrorError, MirrorPlace, ROUNDS, write};
 use crate::terraform::{BackendError, Held};
+use crate::unimported;
 use engine_transaction::estate::{Estate, EstateHeader, KnownState};
 use views::product::TERRAFORM_VERSION;
 
@@ -52,6 +53,7 @@ impl OwnState<'_> {
             }
 
             let serial = self.accounted_serial(&header, &file).await?;
+            unimported::require_none(estate, &header, &self.place.name(), &file).await?;
             let content = state_as_file(estate, TERRAFORM_VERSION).await?;
             if looks_current && has_same_objects(&file, &content) {
                 return Ok(Kept::UpToDate);

@@ -10,6 +10,7 @@ use crate::pointer::Pointer;
 use crate::state_comparison::{Comparison, compare, state_as_file};
 use crate::state_content::{StateVersion, fingerprint, has_content, parse};
 use crate::terraform::{BackendError, Held, read_object};
+use crate::unimported;
 use crate::{RunError, StoreEnvironment};
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -107,6 +108,9 @@ pub(crate) async fn keep(estate: &Estate, place: &dyn MirrorPlace) -> Result<(),
             && (has_content(present) || pointer.as_ref().is_none_or(|pointer| pointer.mirrored))
         {
             return Ok(());
+        }
+        if let Some(present) = present {
+            unimported::require_none(estate, &header, &place.name(), present).await?;
         }
         let mut content = state_as_file(estate, TERRAFORM_VERSION).await?;
         if let Some((pointer, version)) = pointer.zip(parse::<StateVersion>(&content)) {

@@ -7,7 +7,7 @@ use engine_model::checks::CheckedName;
 use engine_model::environment::identifiers::hexadecimal;
 use engine_model::record_format::body::Seal;
 use engine_model::record_format::body::fields::{
-    HANDOVER, MIRRORS_STATE, POINTER_WRITTEN, TERRAFORM_VERSION,
+    HANDOVER, MIRRORS_STATE, POINTER_WRITTEN, TERRAFORM_VERSION, UNIMPORTED,
 };
 use engine_model::source::DialectChoice;
 use engine_model::state::State;
@@ -37,6 +37,12 @@ impl EstateHeader {
     /// Whether [`EstateHeader::mirrors_state`] was ever decided.
     pub fn has_chosen_mirror(&self) -> bool {
         MIRRORS_STATE.read(&self.unknown).is_some()
+    }
+
+    /// The addresses that only Terraform's state had when a user chose the records over it. Some
+    /// may have been imported since.
+    pub fn unimported(&self) -> Vec<&str> {
+        UNIMPORTED.texts(&self.unknown)
     }
 
     /// Removes the check results that would make the migrated state's Terraform version refuse the
@@ -112,6 +118,15 @@ impl Estate {
             MIRRORS_STATE.write(&mut header.unknown, Some(&mirrors_state));
         };
         self.change_header(Some(header), choose).await.map(drop)
+    }
+
+    /// Replaces [`EstateHeader::unimported`].
+    pub async fn note_unimported(&self, addresses: Vec<String>) -> Result<(), EstateError> {
+        let Some(header) = self.read_header().await? else { return Ok(()) };
+        let addresses = (!addresses.is_empty()).then_some(addresses);
+        let note =
+            |header: &mut EstateHeader| UNIMPORTED.write(&mut header.unknown, addresses.as_ref());
+        self.change_header(Some(header), note).await.map(drop)
     }
 
     /// Stores a Terraform state among the artifacts before it is overwritten. Returns its key, or

@@ -78,6 +78,9 @@ fields! { unreadable_in_estate:
     /// Whether Terraform's state is kept up to date. Absent until a migration has chosen.
     MIRRORS_STATE: bool = "mirrors_state", Essential,
         "Terraform's state is not kept up to date until you migrate it again";
+    /// The addresses that only Terraform's state had when a user chose the records over it.
+    UNIMPORTED: Vec<String> = "unimported", Essential,
+        "the state mirror may overwrite objects that are still to be imported";
     /// `true` if the store is next to a state in S3, and uses that backend's encryption and ACL.
     WRITES_LIKE_STATE: bool = "writes_like_state", Essential,
         "records lack the backend's encrypt and acl, unless plumb.toml sets encrypt_like_state";
