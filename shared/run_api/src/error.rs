@@ -4,6 +4,7 @@ use super::{ApiRequest, ApiResponse, LARGEST_UPLOAD};
 use crate::login_error::LoginError;
 use crate::responses::{Refusal, RefusedPlan};
 use project_settings::secrets::SecretError;
+use run_control::order::OrderError;
 use run_model::deployment::Action;
 use run_step::environment::function::FunctionEnvironmentError;
 use run_store::approval::ApprovalError;
@@ -332,5 +333,15 @@ impl ApiError {
         #[expect(clippy::let_underscore_must_use, reason = "writing to memory does not fail")]
         let _ = write_refusal_page(&message, back, &mut page);
         ApiResponse::page(status, page, Sends::Nothing)
+    }
+}
+
+impl From<OrderError> for ApiError {
+    fn from(error: OrderError) -> ApiError {
+        match error {
+            OrderError::State(error) => error.into(),
+            OrderError::Execution(error) => error.into(),
+            OrderError::Environment(error) => error.into(),
+        }
     }
 }

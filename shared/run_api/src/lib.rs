@@ -21,6 +21,7 @@ mod login;
 mod login_error;
 mod names;
 mod pages;
+mod placing;
 mod prefixes;
 mod reading;
 mod repetition;

@@ -6,15 +6,17 @@
 use super::named_plans::NamedPlan;
 use super::{AT_ONCE, is_before_final_plan};
 use crate::error::ApiError;
+use crate::placing::place;
 use crate::responses::{ApprovedPlan, RolloutApproved};
 use crate::time_limit::TimeLimit;
 use crate::{Api, ApiRequest, ApiResponse};
 use engine_model::environment::identifiers::Principal;
 use futures::stream::{StreamExt, iter};
+use run_model::board::{News, View};
 use run_model::deployment::Action;
 use run_model::run::Run;
 use run_store::approval::Decision;
-use run_store::early_plan::{EarlyApproval, EarlyPlan};
+use run_store::early_plan::EarlyApproval;
 
 impl Api<'_> {
     pub(crate) async fn approve_rollout(
@@ -68,7 +70,7 @@ impl Api<'_> {
     ) -> Result<bool, ApiError> {
         limit.check()?;
         let run = self.run_of_plan(request, sha, named_plan).await?;
-        let principal = self.permitted(request, Action::Approve, &run.estate)?;
+        let principal = request.principal.as_ref().ok_or(ApiError::Nobody)?;
         // After an earlier attempt of this request, the run may have made its final plan.
         if request.is_repeated()
             && !is_before_final_plan(&run)
@@ -95,23 +97,42 @@ impl Api<'_> {
         if !is_before_final_plan(run) {
             return Err(ApiError::EarlyPlanReplaced { run: run.id.to_string() });
         }
-        self.check_early_approver(run, principal).await?;
-        let approval = self.early_approval(run, principal, early);
+        let client = self.client(format!("decision {}", run.id));
+        let board = client.open().await?;
+        let view = View::new(&board);
+        let mut placed = run.clone();
+        let placement = place(&view, &self.deployment, &mut placed);
+        let replaced = || ApiError::EarlyPlanReplaced { run: run.id.to_string() };
+        let placement = placement.ok_or_else(replaced)?;
+        self.check_early_approver(&view, &placed, principal).await?;
+        if !placement.hold.is_empty() || placement.rollback != early.rollback {
+            let warning = placement.hold.warning();
+            return Err(ApiError::StagesChanged { run: run.id.to_string(), warning });
+        }
+        let shown = placement.shown.filter(|it| it.digest().0 == digest).ok_or_else(replaced)?;
+        let approval = self.early_approval(&placed, principal, digest.to_owned());
         self.states.record_early_approval(&run.estate, &run.id, &approval).await?;
+        let (estate, run) = (run.estate.clone(), run.id.clone());
+        client.submit(&[News::Approved { estate, run, shown }]).await?;
         Ok(true)
     }
 
-    fn early_approval(&self, run: &Run, principal: &Principal, plan: EarlyPlan) -> EarlyApproval {
+    /// `digest` is that of the plan's changes.
+    pub(crate) fn early_approval(
+        &self,
+        run: &Run,
+        principal: &Principal,
+        digest: String,
+    ) -> EarlyApproval {
         let own_entry = self.deployment.principal(principal);
         EarlyApproval {
-            digest: plan.digest.unwrap_or_default(),
+            digest,
             principal: principal.clone(),
             decided: self.environment.clock.seconds(),
             logins: self.deployment.git_logins(principal).into_iter().map(str::to_owned).collect(),
             has_own_permission: own_entry
                 .is_some_and(|entry| entry.may(Action::Approve, &run.estate.0)),
-            is_promoted: run.request.promotion.is_some(),
-            rollback: plan.rollback,
+            rollback: run.request.rollback.clone(),
         }
     }
 }

@@ -2,14 +2,17 @@
 //! check after an apply to confirm the repair.
 
 use super::Coordinator;
+use super::new_runs::cause_of;
+use crate::window::Windows;
+use run_model::codes::UNTOUCHED;
 use run_model::deployment::Action;
 use run_model::ids::derived_id;
 use run_model::options::RunOptions;
-use run_model::order::Cause;
+use run_model::order::{Cause, Reason};
 use run_model::origin::Origin;
 use run_model::run::{Run, StoredRun};
-use run_model::source::{RevisionName, RunSource};
 use run_model::status::Status;
+use run_model::trial::is_trial;
 use run_model::trigger::DriftTrigger;
 use run_step::error::StepError;
 use run_store::drift::revert_id;
@@ -17,6 +20,22 @@ use run_store::journal::JournalEntry;
 use std::collections::BTreeSet;
 
 impl Coordinator<'_> {
+    /// Starts the runs about drift that follow from the end of a run.
+    pub(crate) async fn follow_up(&self, run: &Run) -> Result<(), StepError> {
+        if run.origin().is_none() || run.kind().is_preview() || is_trial(&run.estate.0) {
+            return Ok(());
+        }
+        let mut started = None;
+        if run.kind().is_check() {
+            started = self.begin_revert(cause_of(run, Reason::Drift)).await?;
+        } else if may_have_repaired(run) {
+            started = self.begin_confirmation(run, cause_of(run, Reason::Repaired)).await?;
+        }
+        self.execute_all(started.as_slice()).await?;
+        let windows = Windows::new(&self.states, &self.deployment, self.executions);
+        windows.after_run(&run.estate).await
+    }
+
     /// Creates the run that automatically reverts drift, if the drift check in `cause` selected
     /// findings to revert. The run plans the estate's last applied commit, and supersedes no other
     /// run.
@@ -34,13 +53,7 @@ impl Coordinator<'_> {
         let Some(mut origin) = origin else { return Ok(None) };
         // Plan the last applied commit, because the head of the branch may have changes that were
         // rejected or still wait for approval.
-        let check = self.states.read_run(&estate, &cause.after.run).await?;
-        let ledger = self.states.ledger(&check).await?;
-        if let (RunSource::Revision(revision), Some(applied)) =
-            (&mut origin.source, ledger.applied().cloned())
-        {
-            revision.name = RevisionName::Hash(applied.commit);
-        }
+        origin.wants_applied_commit = true;
         let entry = JournalEntry::new(origin.requested, &trigger.principal(), &[Action::Target]);
         entry.starting(&origin.run, &options).append(&self.states, &estate).await?;
         origin.options = options;
@@ -90,4 +103,12 @@ impl Coordinator<'_> {
             .begin_check(deployment, estate, check, DriftTrigger::Repair, addresses, Some(cause))
             .await?)
     }
+}
+
+/// Whether the run may have resolved drift findings. A plan without changes counts too, because the
+/// configuration may have been edited to match the drifted values.
+fn may_have_repaired(run: &Run) -> bool {
+    matches!(run.status(), Status::Applied | Status::NothingToDo)
+        && run.progress.code.as_deref() != Some(UNTOUCHED)
+        && !run.request.options.destroys_estate()
 }

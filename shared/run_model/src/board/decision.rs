@@ -8,7 +8,9 @@ use super::jobs::execution;
 use super::news::{ChangedOutputs, JobId, News};
 use super::next::{Action, Step, next};
 use super::order::Order;
-use super::planning::{note_approval, note_lapse, note_plan};
+use super::planning::{
+    learn_dependencies, note_approval, note_concerns, note_lapse, note_plan, note_postponement,
+};
 use super::settings::{note_declared, note_restore, note_settings, reorder};
 use super::targets::{note_push, note_request};
 use super::terms::{Kind, Outcome};
@@ -72,6 +74,19 @@ impl Decision<'_> {
             News::Planned { job, plan, concerns, continues } => {
                 if let Some(at) = self.end_job(job, *continues, |run| !run.is_applying()) {
                     note_plan(self.board, &self.order, at, plan, concerns);
+                }
+            }
+            News::Postponed { job, continues } => {
+                if let Some(at) = self.end_job(job, *continues, |run| !run.is_applying()) {
+                    note_postponement(self.board, at);
+                }
+            }
+            News::Learned { job, dependencies, concerns } => {
+                if let Some(at) = board.find_run(&job.estate, &job.run)
+                    && board.estates[at.estate].runs[at.run].job() == Some(job.number)
+                {
+                    learn_dependencies(board, at.estate, dependencies);
+                    note_concerns(board, at, concerns);
                 }
             }
             News::Approved { estate, run, shown } => {

@@ -26,11 +26,28 @@ pub(super) fn note_plan(
         run.approvals_since = now;
     }
     let reach = run.position.reach;
-    let whole = run.position.push;
     let is_full = run.kind == Kind::Full;
     // A repeated command may be all that the plan does.
     let may_be_empty = (plan.result == PlanResult::Empty || plan.repeats_command) && !run.is_early;
 
+    note_concerns(board, at, concerns);
+    if is_full {
+        mark_skipped(board, order, at.estate, reach, may_be_empty);
+    }
+}
+
+/// The run plans again when it is its turn, or earlier if this job was not early.
+pub(super) fn note_postponement(board: &mut Board, at: RunIndex) {
+    let run = &mut board.estates[at.estate].runs[at.run];
+    run.phase = Phase::Waiting;
+    if !run.is_early {
+        run.plan_job = Tick::default();
+    }
+}
+
+/// Settles whether the pushes up to a run's commit concern its estate.
+pub(super) fn note_concerns(board: &mut Board, at: RunIndex, concerns: &[(Tick, Concern)]) {
+    let whole = board.estates[at.estate].runs[at.run].position.push;
     let pushes = board.pushes_mut(at.estate);
     for (push, concern) in concerns.iter().filter(|(push, _)| *push <= whole) {
         let Ok(position) = pushes.binary_search_by_key(push, |push| push.at) else { continue };
@@ -42,9 +59,6 @@ pub(super) fn note_plan(
             }
             _ => {}
         }
-    }
-    if is_full {
-        mark_skipped(board, order, at.estate, reach, may_be_empty);
     }
 }
 

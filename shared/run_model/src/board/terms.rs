@@ -92,7 +92,8 @@ pub struct Plan {
     pub deletes: BTreeSet<String>,
     /// The resource types that it creates. A replacement is no creation, and nor is an import.
     pub creates: BTreeSet<String>,
-    /// Whether it repeats a command in which an earlier run was interrupted.
+    /// Whether it needs a person for a reason that the board does not know, such as a command
+    /// that it repeats after an interruption.
     pub repeats_command: bool,
     pub dependencies: Dependencies,
 }
@@ -191,6 +192,10 @@ pub struct Shown {
 }
 
 impl Shown {
+    pub fn digest(&self) -> &PlanDigest {
+        &self.digest
+    }
+
     /// What a pull request's reviewer has seen: the changes, and no reason. `at` is the board's
     /// [clock](super::Board::clock) when the review was found to count.
     pub fn without_reasons(digest: PlanDigest, at: Tick) -> Shown {
@@ -206,5 +211,11 @@ impl Extent {
     pub(super) fn add(&mut self, estates: &EstateSet, newest: Tick) {
         self.estates.add_all(estates);
         self.newest = self.newest.max(newest);
+    }
+}
+
+impl From<Tick> for u64 {
+    fn from(tick: Tick) -> u64 {
+        tick.0
     }
 }

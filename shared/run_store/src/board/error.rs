@@ -2,6 +2,16 @@
 
 use records::StoreError;
 
+impl From<BoardError> for crate::states::RunStateError {
+    fn from(error: BoardError) -> Self {
+        match error {
+            BoardError::Store(error) => Self::Store(error),
+            BoardError::Contended => Self::BoardContended,
+            other => Self::Board(other.to_string()),
+        }
+    }
+}
+
 /// Nothing may be applied after one of these, because only the board admits an apply.
 #[derive(Debug, thiserror::Error)]
 pub enum BoardError {

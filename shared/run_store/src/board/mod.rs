@@ -34,6 +34,20 @@ impl<'a> BoardStore<'a> {
         Current::read(self.states).await?.board()
     }
 
+    /// For a reader that decides nothing about the order. It gets an empty board in the place of one
+    /// that does not exist or cannot be used.
+    pub async fn read_or_empty(self) -> Result<Board, records::StoreError> {
+        match self.read().await {
+            Ok(board) => Ok(board),
+            Err(BoardError::Store(error)) => Err(error),
+            Err(BoardError::NotCreated) => Ok(Board::default()),
+            Err(error) => {
+                tracing::warn!(%error, "going on without the board");
+                Ok(Board::default())
+            }
+        }
+    }
+
     /// Notes the news in one decision, and returns once a stored board has it. Without other
     /// writers, that takes a read and a write, or only the read if the news changes nothing.
     ///

@@ -16,7 +16,7 @@ use run_model::source::{Commit, RunSource};
 use run_model::state::NewRun;
 use run_model::status::Status;
 use run_store::artifact::put_by_digest;
-use run_store::ledger::branch::Branch;
+use run_store::history::branch::Branch;
 use run_store::states::RunStates;
 use run_store::stores::DeploymentStores;
 use serde_json::{Value, json};

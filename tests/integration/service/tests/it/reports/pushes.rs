@@ -7,7 +7,7 @@ use run_model::branch_log::Delivery;
 use run_model::codes::UNTOUCHED;
 use run_model::reference::{Answer, Mode, Outcome};
 use run_store::approval;
-use run_store::ledger::branch::Branch;
+use run_store::history::branch::Branch;
 use serde_json::json;
 use std::collections::BTreeSet;
 use test_runs::fake_host::{GITHUB, GITLAB, response, sha};
