@@ -84,7 +84,7 @@ pub(crate) async fn record_end(
 }
 
 /// Tells the recipients that a run has ended, or waits for an approval.
-pub(crate) async fn notify<F>(
+pub async fn notify<F>(
     environment: &FunctionEnvironment,
     state: Run,
     api: Option<&str>,
