@@ -1076,7 +1076,7 @@ components:
       properties:
         estate: {type: string}
         plan_digest: {type: string}
-        override: {type: boolean, description: Approve although an earlier stage has not applied the commit}
+        override: {type: boolean, description: Approve although an estate that goes first has not applied the commit}
     ApproveRollout:
       type: object
       additionalProperties: false
@@ -1094,7 +1094,7 @@ components:
               estate: {type: string}
               run: {type: string}
               digest: {type: string, description: The digest in the estate's `approvable`}
-              override: {type: boolean, description: Approve although an earlier stage has not applied the commit}
+              override: {type: boolean, description: Approve although an estate that goes first has not applied the commit}
     CancelRun:
       type: object
       additionalProperties: false
@@ -1109,4 +1109,4 @@ components:
         estate: {type: string}
         run: {type: string, description: The run that made the plan}
         plan_digest: {type: string}
-        override: {type: boolean, description: Apply although an earlier stage has not applied the commit}
+        override: {type: boolean, description: Apply although an estate that goes first has not applied the commit}
