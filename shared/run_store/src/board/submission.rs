@@ -120,7 +120,10 @@ impl<'a> Submission<'a> {
         let mut board = before.clone();
         board.decide(self.news);
         let mut header = self.next_header(current.header(), &board);
-        if board == before && header.starters == current.header().starters {
+        // An earlier attempt may have had a turn. If its write arrived after this one has returned,
+        // this sender would never start its jobs. Closing the inbox makes that write fail.
+        let has_inbox = current.header().inbox.is_some();
+        if !has_inbox && board == before && header.starters == current.header().starters {
             return Ok(self.settled(&header, board));
         }
         if self.has_lost {
