@@ -44,6 +44,7 @@ pub(crate) async fn admit(
             return step.failed(SUPERSEDED, StepOutput::default().line(BEFORE_BOARD)).await;
         }
         RunKind::Submitted | RunKind::AutomaticRevert => {}
+        RunKind::RepeatedRequest if origin.board_kind() != Kind::Full => {}
         _ => return step.failed(SUPERSEDED, StepOutput::default().line(OUTDATED)).await,
     }
     let mut commit = RequestedCommit::Head;
