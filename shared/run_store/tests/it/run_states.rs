@@ -8,6 +8,7 @@ use records::testing::{Answer, ObservedStore, Write};
 use run_model::approvers::{Occasion, Refusal};
 use run_model::artifact::ArtifactReference;
 use run_model::author::Author;
+use run_model::board::{Board, View};
 use run_model::deployment::Deployment;
 use run_model::kind::RunKind;
 use run_model::reference::{EstateReference, PlanReference};
@@ -253,7 +254,10 @@ async fn approve(
     let deployment = Deployment::parse(DEPLOYMENT).unwrap();
     let state = states.verify(state.clone()).await?;
     approval::waiting_plan(&state, DIGEST)?;
-    approval::check(states, &deployment, &state, principal, Occasion::Waiting).await.map(drop)
+    let board = Board::default();
+    approval::check(states, &deployment, &View::new(&board), &state, principal, Occasion::Waiting)
+        .await
+        .map(drop)
 }
 
 #[tokio::test]

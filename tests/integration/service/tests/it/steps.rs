@@ -266,6 +266,12 @@ impl Scene {
         }
     }
 
+    /// Passes on the response of `plan` that names the plan of `run`.
+    async fn render(&self, run: &RunReference) -> JobAnswer {
+        let trusted = RunReference { plan: None, ..run.clone() };
+        self.planned(&trusted, &Answer::Success { run: run.clone() }).await
+    }
+
     /// Calls only the `plan` function.
     pub(crate) async fn try_to_plan(&self, run: &RunReference) -> Result<Answer, StepError> {
         on_own_stack(plan_on(&self.environment, invocation(run), &unhurried(self))).await.map(stays)

@@ -54,7 +54,7 @@ impl Executions for Started {
     }
 }
 
-struct AnySecret;
+pub(super) struct AnySecret;
 
 #[async_trait]
 impl Secrets for AnySecret {
@@ -68,6 +68,15 @@ impl Scene {
     pub(crate) async fn dispatch(
         &self,
         repositories: &dyn Repositories,
+        request: Value,
+    ) -> Result<Response, StepError> {
+        self.dispatch_with(&self.started, repositories, request).await
+    }
+
+    async fn dispatch_with(
+        &self,
+        executions: &dyn Executions,
+        repositories: &dyn Repositories,
         mut request: Value,
     ) -> Result<Response, StepError> {
         request["machine"] = json!("machine");
@@ -79,7 +88,6 @@ impl Scene {
             https: Arc::new(FakeHost::default()),
             clock: environment.clock.clone(),
         };
-        let executions = &self.started;
         let sdk = &SdkConfig::builder().build();
         let dispatcher =
             Dispatcher { environment, hosts, repositories, executions, sdk, api: None };
@@ -113,11 +121,24 @@ impl Scene {
         self.job_answer(&Hosted::with(&[]), request).await.unwrap()
     }
 
-    /// The state `Report`, in the execution that has the run's job.
+    /// The state `Report`, in the execution that has the run's job or has already reported it.
     pub(super) async fn end_job(&self, run: &RunReference, outcome: Outcome, code: Option<&str>) {
-        let run = self.with_job(run).await;
+        self.end_job_with(&self.started, run, outcome, code).await;
+    }
+
+    pub(crate) async fn end_job_with(
+        &self,
+        executions: &dyn Executions,
+        run: &RunReference,
+        outcome: Outcome,
+        code: Option<&str>,
+    ) {
+        let mut run = self.with_job(run).await;
+        if let Some(execution) = self.state(&run).await.progress.execution {
+            run.job = Some(JobReference { execution, number: 0, is_early: false });
+        }
         let request = json!({"run": run, "outcome": outcome, "code": code});
-        match self.dispatch(&Hosted::with(&[]), request).await.unwrap() {
+        match self.dispatch_with(executions, &Hosted::with(&[]), request).await.unwrap() {
             Response::Outbox(response) => self.record_answer(response.answer.unwrap()),
             other => panic!("the run has not ended: {other:?}"),
         };
@@ -173,10 +194,23 @@ impl Scene {
         let shown = placement.expect("the run has ended").shown.expect("the run has no plan");
         self.submit(News::Approved { estate: run.estate.clone(), run: run.run.clone(), shown })
             .await;
-        let started = self.started.runs().into_iter().rfind(|started| started.run == run.run);
-        let started = started.expect("the approval has started nothing");
-        let answer = self.begin_job(&Hosted::with(&[]), &started).await.unwrap();
+        let answer = self.resume(run).await;
         assert!(matches!(answer, JobAnswer::Validate { .. }), "{answer:?}");
+    }
+
+    /// Begins the last execution that was started for a run.
+    pub(crate) async fn resume(&self, run: &RunReference) -> JobAnswer {
+        let started = self.started.runs().into_iter().rfind(|started| started.run == run.run);
+        let started = started.expect("no execution was started");
+        self.begin_job(&Hosted::with(&[]), &started).await.unwrap()
+    }
+
+    /// Declines a waiting run, and reports it.
+    pub(crate) async fn decline(&self, run: &RunReference) {
+        self.submit(News::Declined { estate: run.estate.clone(), run: run.run.clone() }).await;
+        let answer = self.resume(run).await;
+        let JobAnswer::Ended { run, outcome, code } = answer else { panic!("{answer:?}") };
+        self.end_job(&run, outcome, code.as_deref()).await;
     }
 }
 

@@ -1,6 +1,6 @@
 //! The test runs of `plumb doctor -trial`.
 
-use super::origin::assert_fails;
+use super::origin::{admitted, assert_fails, waiting};
 use super::{DEPLOYMENT, Scene, scene, success};
 use engine_model::environment::identifiers::RunId;
 use engine_model::record_format::key::EstateName;
@@ -41,11 +41,11 @@ impl Scene {
         });
         origin.options = stage.options();
         let run = states.begin_run(origin).await.unwrap().0.reference();
-        self.plan(&success(self.fetch(&run, &[]).await)).await
+        self.try_to_plan(&success(self.fetch(&run, &[]).await)).await.unwrap()
     }
 
     async fn approved_and_applied(&self, run: &RunReference) {
-        self.render(run).await;
+        waiting(self.render(run).await);
         self.approve(run).await;
         success(self.validate(run).await);
         success(self.apply(run).await);
@@ -70,14 +70,15 @@ impl Scene {
 #[tokio::test]
 async fn removal_deletes_all_of_a_trial_and_nothing_of_an_estate() {
     let scene = scene(&format!("{DEPLOYMENT}{LAX}"));
-    scene.approved_and_applied(&scene.planned("r1").await).await;
+    let run = admitted(scene.render(&scene.signed("r1").await).await);
+    scene.report(&success(scene.apply(&run).await), Outcome::Applied, None).await;
     let before = scene.stored_files();
     for stage in [Stage::Create, Stage::LongRunner, Stage::Drift, Stage::Destroy] {
         match (stage, scene.planned_stage(stage).await) {
             (Stage::Drift, Answer::NothingToDo { run }) => {
                 scene.report(&run, Outcome::Planned, None).await;
             }
-            (_, Answer::ApprovalRequired { run }) => scene.approved_and_applied(&run).await,
+            (_, Answer::Success { run }) => scene.approved_and_applied(&run).await,
             other => panic!("{other:?}"),
         }
     }
@@ -103,7 +104,8 @@ async fn a_signed_and_approved_plan_with_another_configuration_is_not_applied() 
         plan.bundle.files.insert("other.tf".into(), extra.into());
     });
     let changed = changed.await;
-    scene.approve(&changed).await;
+    scene.record_approval(&changed).await;
+    scene.forge_admission(&changed).await;
     assert_fails(&scene.validate(&changed).await, "unauthentic");
     assert_fails(&scene.apply(&changed).await, "unauthentic");
 }

@@ -64,7 +64,7 @@ impl Estates {
         let run =
             self.scene.with_changed_plan(&run, &key, |saved| add_arn(&mut saved.plan, arn)).await;
         self.scene.render(&run).await;
-        self.scene.report(&run, Outcome::Waiting, None).await
+        self.scene.current_report(&run).await
     }
 }
 
