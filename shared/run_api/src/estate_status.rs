@@ -35,7 +35,9 @@ impl EstateFacts<'_> {
             run.plain_status().label == StatusLabel::Failed && !is_made_up_for
         });
         let (state, text) = if let Some(hold) = &hold {
-            (EstateState::OnHold, format!("on hold ({})", hold.cause))
+            let is_unfinished = failed.is_some() && waiting.is_empty() && working.is_none();
+            let failure = if is_unfinished { ", and the last run failed" } else { "" };
+            (EstateState::OnHold, format!("on hold ({}){failure}", hold.cause))
         } else if !waiting.is_empty() {
             (EstateState::WaitingForApproval, StatusLabel::WaitingForApproval.text().to_owned())
         } else if let Some(run) = working {
@@ -57,9 +59,9 @@ impl EstateFacts<'_> {
         let next_command = match (waiting.first(), working, failed) {
             (Some(run), ..) => Some(command("approve", run)),
             (None, Some(run), _) => Some(command("logs -follow", run)),
+            (None, None, Some(run)) => Some(command("logs", run)),
             // A hold has two exits, and only a person can choose.
             _ if hold.is_some() => None,
-            (None, None, Some(run)) => Some(command("logs", run)),
             _ if matches!(state, EstateState::Behind | EstateState::NothingApplied) => {
                 self.submit()
             }

@@ -54,6 +54,9 @@ impl Placement {
         let waiting_for = match first {
             Some(other) => Some(awaited(view, other)),
             None if run.status == RunStatus::Queued => changing_estate(view, &origin.estate),
+            None if run.status == RunStatus::Paused => {
+                Some(AwaitedEstate { estate: origin.estate.clone(), run: None })
+            }
             None => None,
         };
         let is_paused = view.board().settings_of(&origin.estate).is_some_and(|own| own.is_paused);

@@ -19,7 +19,7 @@ pub(super) fn without_changes(result: PlanResult, dependencies: Dependencies) ->
         removal: None,
         deletes: BTreeSet::new(),
         creates: BTreeSet::new(),
-        repeats_command: false,
+        has_objection: false,
         dependencies,
     }
 }

@@ -58,7 +58,7 @@ pub(super) async fn render(
     let digest = reference.plan_digest.clone();
     let mut facts = plan_facts::with_changes(&plan.plan, digest, dependencies);
     let own_hold = hold_by_plan(step.origin()?, plan);
-    facts.repeats_command = !own_hold.is_empty() || has_objection(step.origin()?, plan);
+    facts.has_objection = !own_hold.is_empty() || has_objection(step.origin()?, plan);
     let after = job.after(&facts);
     let view = View::new(&after);
     let Some(open) = view.run(&job.id.estate, &job.id.run) else {
@@ -96,7 +96,7 @@ pub(super) async fn render(
     } else if kind == Kind::Revert {
         let approving = automatic_revert::approves(step, deployment, plan, &masks, &reference);
         needs_person = !Box::pin(approving).await?;
-        facts.repeats_command = needs_person;
+        facts.has_objection = needs_person;
     }
     // Only a person who sees the warning can approve a run that is held.
     if needs_person

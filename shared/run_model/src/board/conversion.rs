@@ -383,7 +383,7 @@ impl Conversion<'_> {
             removal: None,
             deletes: BTreeSet::new(),
             creates: BTreeSet::new(),
-            repeats_command: false,
+            has_objection: false,
             dependencies: Dependencies::default(),
         });
         let runs = &mut self.board.estates[index].runs;

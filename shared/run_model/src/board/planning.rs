@@ -27,8 +27,8 @@ pub(super) fn note_plan(
     }
     let reach = run.position.reach;
     let is_full = run.kind == Kind::Full;
-    // A repeated command may be all that the plan does.
-    let may_be_empty = (plan.result == PlanResult::Empty || plan.repeats_command) && !run.is_early;
+    // The change that is objected to may be all that the plan does.
+    let may_be_empty = (plan.result == PlanResult::Empty || plan.has_objection) && !run.is_early;
 
     note_concerns(board, at, concerns);
     if is_full {

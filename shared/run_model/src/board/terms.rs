@@ -92,9 +92,9 @@ pub struct Plan {
     pub deletes: BTreeSet<String>,
     /// The resource types that it creates. A replacement is no creation, and nor is an import.
     pub creates: BTreeSet<String>,
-    /// Whether it needs a person for a reason that the board does not know, such as a command
-    /// that it repeats after an interruption.
-    pub repeats_command: bool,
+    /// Whether it needs a person for a change that no push has brought: it repeats an interrupted
+    /// command, for example, or undoes an apply from the CLI.
+    pub has_objection: bool,
     pub dependencies: Dependencies,
 }
 
@@ -166,7 +166,8 @@ pub enum Reason {
     MayBeInUse,
     /// Its stage has `own_approval`, and it waits for no earlier stage any more.
     OwnApproval,
-    RepeatsCommand,
+    /// See [`Plan::has_objection`].
+    Objection,
 }
 
 /// How far a reason goes. An approval stops covering a reason that has grown.

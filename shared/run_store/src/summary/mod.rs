@@ -115,8 +115,7 @@ impl RunSummary {
                 && request.rollback.is_none(),
             is_partial: request.options.is_partial(),
             status: state.status(),
-            waits_for_upstream: (state.progress.waiting_for.is_some() || state.progress.is_paused)
-                && !state.status().is_final(),
+            waits_for_upstream: state.progress.waiting_for.is_some() && !state.status().is_final(),
             code: state.progress.code.clone(),
             requested: request.requested,
             updated: state.progress.updated,
