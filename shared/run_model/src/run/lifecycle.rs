@@ -165,7 +165,8 @@ pub fn place<R>(state: &mut Run<R>, turn: &Turn) {
     if !matches!(state.status, Requested | Fetched | Planned | WaitingForApproval) {
         return;
     }
-    let has_plan = state.progress.plan.is_some();
+    let may_wait = !state.is_stopped() || state.status == WaitingForApproval;
+    let can_be_approved = state.progress.plan.is_some() && may_wait;
     let progress = &mut state.progress;
     progress.waiting_for = None;
     progress.held_by_stage = None;
@@ -181,7 +182,7 @@ pub fn place<R>(state: &mut Run<R>, turn: &Turn) {
             progress.is_paused = *is_paused;
             progress.plans_early = *is_planning;
             match state.status {
-                _ if has_plan && *needs_person && !is_planning => WaitingForApproval,
+                _ if can_be_approved && *needs_person && !is_planning => WaitingForApproval,
                 WaitingForApproval | Planned => Planned,
                 _ => Fetched,
             }

@@ -2,6 +2,7 @@
 
 mod accepted_drift;
 mod affected;
+mod authors;
 mod catalog;
 mod confinement;
 mod dependencies;

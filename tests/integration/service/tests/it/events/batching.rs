@@ -95,8 +95,12 @@ async fn the_next_check_waits_for_the_previous_one_and_for_its_reads() {
 #[tokio::test]
 async fn no_check_starts_during_an_apply_and_one_that_overlapped_an_apply_is_repeated() {
     let fixture = Fixture::new(&[group(1)]).await;
-    let apply = fixture.begin("network", Mode::Deploy).await;
     let scene = &fixture.scene;
+    // A plan would assume the estate's roles.
+    let settings = Vec::from_iter(super::DEPLOYMENT.lines().filter(|line| !line.contains(".role")));
+    let root = scene.environment.scratch.parent().unwrap();
+    std::fs::write(root.join("deployment"), settings.join("\n")).unwrap();
+    let apply = scene.begin("apply", Mode::Deploy).await;
     let apply = scene.plan_for_approval(&success(scene.fetch(&apply, FILES).await)).await;
     scene.approve(&apply).await;
     let applying = |state: &mut StoredRun| forge_status(state, Status::Applying);

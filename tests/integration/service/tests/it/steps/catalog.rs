@@ -256,7 +256,7 @@ async fn a_resource_shows_who_changed_what_and_stays_after_its_removal() {
         "principal": "git:ada", "commit": "c2", "repository": "github.com/acme/infra",
         "pull_request": null, "on_deployment": true, "approved_by": "grace", "title": null,
         "authors": [], "earlier_commits": [],
-        "headline": {"what": "Rollback from c1 to c2", "who": "ada", "caution": "rollback"},
+        "headline": {"what": "Commit c2", "who": "ada"},
     });
     assert_eq!(*changed, expected);
     let page = estates.page(&url_of("terraform_data.a")).await;

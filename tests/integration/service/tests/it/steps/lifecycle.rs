@@ -237,6 +237,7 @@ async fn a_plan_that_went_stale_while_it_waited_is_rejected() {
     // Like the CLI, this shares the records with the deployment, but not the board.
     let mut outside = super::scene(DEPLOYMENT);
     outside.environment.variables = scene.environment.variables.clone();
+    let _bucket = super::live::with_bucket(&mut outside);
     outside.environment.random = scene.environment.random.clone();
     let second = success(outside.fetch(&outside.begin("r2", Mode::Deploy).await, FILES).await);
     let second = outside.plan_for_approval(&second).await;

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use providers::plugin::watchdog::WatchdogCommand;
 use run_control::run_log::run_log;
 use run_model::board::{self, ChangedOutputs, News, View};
-use run_model::hold::HoldReason;
+use run_model::hold::{HoldReason, Push};
 use run_model::run::StoredRun;
 
 use run_model::origin::Origin;
@@ -62,7 +62,7 @@ fn live_scene() -> (Scene, Arc<AtomicUsize>) {
 }
 
 /// Moves the runs and the artifacts to an emulated bucket.
-fn with_bucket(scene: &mut Scene) -> BucketServer {
+pub(super) fn with_bucket(scene: &mut Scene) -> BucketServer {
     let bucket = BucketServer::start();
     scene.environment.store_environment = Arc::new(OneBucket);
     for (name, value) in [
@@ -292,7 +292,10 @@ async fn a_stop_records_the_call_in_flight_and_starts_no_other() {
     let next = scene.ready_to_apply("r2", &configuration).await;
     let states = scene.environment.run_states().await.unwrap();
     let hold = states.read_run(&next.estate, &next.run).await.unwrap().request.hold;
-    assert_eq!(hold, [HoldReason::Stopped { run: run.run.clone() }].into_iter().collect());
+    assert_eq!(
+        hold,
+        [HoldReason::Refused { push: Push::Commit("1a2b".into()) }].into_iter().collect()
+    );
     let changes = scene.state(&next).await.progress.changes.unwrap();
     assert_eq!(changes.add, 1);
     assert_eq!(changes.destroy, 0);

@@ -13,7 +13,7 @@ use run_model::approvers::{Occasion, Refusal};
 use run_model::author::Author;
 use run_model::board::View;
 use run_model::kind::RunKind;
-use run_model::origin::{Admission, Origin, OriginError};
+use run_model::origin::{Admission, Origin};
 use run_model::reference::{Answer, EstateReference, Mode, Outcome, PlanReference, RunReference};
 use run_model::run::StoredRun;
 use run_model::source::{Commit, Revision, RevisionName, RunSource};
@@ -249,7 +249,7 @@ async fn a_plan_that_the_board_has_not_admitted_is_not_applied() {
         assert_fails(&scene.apply(run).await, "unauthentic");
         let text = scene.current_report(run).await.text;
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(text.contains(&OriginError::NotAdmitted.to_string()), "{text}");
+        assert!(text.contains("it is not this plan's turn to be applied"), "{text}");
         scene.assert_nothing_applied().await;
     };
     let strict = scene(DEPLOYMENT);

@@ -88,7 +88,12 @@ async fn what_is_not_known_yet_or_is_missing_concerns_an_estate() {
 }
 
 /// Records the run of a webhook.
-async fn delivered(scene: &Scene, before: &str, after: &str) -> RunReference {
+pub(super) async fn delivered(
+    scene: &Scene,
+    pusher: &str,
+    before: &str,
+    after: &str,
+) -> RunReference {
     let commit = Commit { sha: after.into(), ..commit() };
     let estate = "network".to_owned().try_into().unwrap();
     let new = NewRun {
@@ -97,7 +102,7 @@ async fn delivered(scene: &Scene, before: &str, after: &str) -> RunReference {
         kind: RunKind::Push,
         source: RunSource::Commit(commit),
         before: Some(before.into()),
-        author: Author::Login("ada".into()),
+        author: Author::Login(pusher.into()),
         authors: Default::default(),
         bundle: None,
         plan: None,
@@ -121,7 +126,7 @@ async fn a_push_that_is_delivered_late_does_not_undo_a_later_one() {
         let scene = planned_once().await;
         let hosted = Hosted::with(FILES);
         hosted.advance(&[("1a2b", ""), ("early", "network/main.tf"), ("later", later)]);
-        let early = delivered(&scene, "1a2b", "early").await;
+        let early = delivered(&scene, "ada", "1a2b", "early").await;
         assert_fails(&scene.fetch_from(&hosted, &early).await.unwrap(), "superseded");
         let (run, commit) = open_run(&scene, &early.estate).await;
         assert_eq!(commit, "later");
@@ -134,11 +139,11 @@ async fn a_push_that_creates_the_branch_supersedes_the_runs_of_the_deleted_one()
     let mut scene = planned_once().await;
     let hosted = Hosted::with(FILES);
     hosted.advance(&[("1a2b", ""), ("deleted", "network/main.tf")]);
-    let older = delivered(&scene, "1a2b", "deleted").await;
+    let older = delivered(&scene, "ada", "1a2b", "deleted").await;
     success(scene.fetch_from(&hosted, &older).await.unwrap());
     scene.environment.clock = Arc::new(SetClock::at(1_000_060));
     hosted.points("ref/heads/main", "commit", "1a2b");
-    let push = delivered(&scene, &"0".repeat(40), "1a2b").await;
+    let push = delivered(&scene, "ada", &"0".repeat(40), "1a2b").await;
     scene.begin_job(&hosted, &push).await.unwrap();
     let (run, commit) = open_run(&scene, &push.estate).await;
     assert_eq!(commit, "1a2b");

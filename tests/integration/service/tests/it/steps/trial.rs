@@ -5,6 +5,7 @@ use super::{DEPLOYMENT, Scene, scene, success};
 use engine_model::environment::identifiers::RunId;
 use engine_model::record_format::key::EstateName;
 use run_model::author::Author;
+use run_model::board::View;
 use run_model::reference::{Answer, EstateReference, Outcome, RunReference};
 use run_model::source::RunSource;
 use run_model::state::NewRun;
@@ -72,7 +73,8 @@ async fn removal_deletes_all_of_a_trial_and_nothing_of_an_estate() {
     let scene = scene(&format!("{DEPLOYMENT}{LAX}"));
     let run = admitted(scene.render(&scene.signed("r1").await).await);
     scene.report(&success(scene.apply(&run).await), Outcome::Applied, None).await;
-    let before = scene.stored_files();
+    let mut before = scene.stored_files();
+    let first_board = scene.board().await;
     for stage in [Stage::Create, Stage::LongRunner, Stage::Drift, Stage::Destroy] {
         match (stage, scene.planned_stage(stage).await) {
             (Stage::Drift, Answer::NothingToDo { run }) => {
@@ -88,9 +90,16 @@ async fn removal_deletes_all_of_a_trial_and_nothing_of_an_estate() {
     let stores = TrialStores { runs: scene.runs_store().await, records, artifacts };
     assert_eq!(stores.stored_runs().await.unwrap().len(), 4);
     assert!(stores.remove().await.unwrap() > 0);
-    let after = scene.stored_files();
+    let mut after = scene.stored_files();
     assert_eq!(Vec::from_iter(after.keys()), Vec::from_iter(before.keys()));
+    // The board still lists the trial's estate.
+    for files in [&mut before, &mut after] {
+        files.retain(|path, _| !path.to_string_lossy().contains("~board"));
+    }
     assert!(after == before);
+    let board = scene.board().await;
+    assert_eq!((board.open_runs().count(), board.jobs()), (0, Vec::new()));
+    assert_eq!(View::new(&board).estate(&run.estate), View::new(&first_board).estate(&run.estate));
     assert_eq!(stores.remove().await.unwrap(), 0);
 }
 

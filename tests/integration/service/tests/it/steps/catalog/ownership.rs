@@ -9,7 +9,7 @@ use engine_model::plan::Plan;
 use run_control::notify::{Report, comment};
 use run_store::catalog::ObjectIdentity;
 
-use run_model::reference::{Outcome, RunReference};
+use run_model::reference::RunReference;
 use serde_json::json;
 use std::sync::Arc;
 use values::schema::Attribute;
