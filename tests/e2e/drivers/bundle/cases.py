@@ -308,6 +308,8 @@ def decisions(scene, estate):
     status, found = scene.cloud.ask("POST", f"/plans/{first['plan']}/apply", body, keys=scene.keys["ada"])
     assert status == 403, (status, found)
     status, found = scene.cloud.ask("POST", f"/plans/{first['plan']}/apply", body, keys=scene.keys["grace"])
+    assert status == 409 and "whose run was rejected" in found["error"], "the hold is newer than the plan, so it is shown once"
+    status, found = scene.cloud.ask("POST", f"/plans/{first['plan']}/apply", body, keys=scene.keys["grace"])
     assert status == 202, (status, found)
     scene.wait(estate, found["run"], "applied")
     visited = scene.cloud.visited(found["run"])
@@ -422,6 +424,7 @@ def scheduled(scene, estate):
     """An estate has a drift schedule of its own, and somebody acknowledges what the check finds."""
     cloud, grace = scene.cloud, scene.keys["grace"]
     scene.apply(estate, ONE % 1)
+    scene.create_branches()
     scene.meddle(estate, "one", size=64)
     tick = client("scheduler").get_schedule(Name=cloud.resources["EstateSchedules"])["Target"]["Input"]
     table = f"[estates.{estate}]\n"

@@ -155,12 +155,20 @@ def plan_role(scene, estate):
 
     table = f"[estates.{estate}]\n"
     with settings(cloud, lambda text: text.replace(table, table + "approvals = { required = false }\n")):
+        text = refusal(push, "deploy")
+        assert "not this plan's turn" in text, text
+        # The other checks hold even if the board has admitted the forged plan.
+        origins = cloud.objects(f"runs/~origins/{estate}/")
+        for name, origin in origins.items():
+            cloud.s3.put_object(Bucket=cloud.bucket, Key=name, Body=json.dumps({**json.loads(origin), "admission": {"plan": digest}}).encode())
         for state, mode, reason in [(push, "deploy", "source archive does not match the run's origin"),
                                     ({**push, "run": "forged"}, "deploy", "no recorded origin"),
                                     (pull_request, "deploy", "mode does not match the run's origin"),
                                     (pull_request, "plan", "cannot apply a plan")]:
             text = refusal(state, mode)
             assert reason in text, text
+        for name, origin in origins.items():
+            cloud.s3.put_object(Bucket=cloud.bucket, Key=name, Body=origin)
     assert scene.things(estate)["one"][1]["size"] == 1
     scene.wait(estate, scene.approve(waiting), "applied")
     assert scene.things(estate)["one"][1]["size"] == 2

@@ -109,7 +109,7 @@ class Story:
         sha = self.github.commit({**root_modules(self.scene, 1), "plumb.toml": self.projects.replace(table, table + DEPENDENCY)}, BRANCH)
         first, second = self.push(sha)
         self.scene.wait(UPSTREAM, first, "waiting_for_approval")
-        until("the wait for the upstream estate", lambda: UPSTREAM in self.scene.look(DOWNSTREAM, second).get("waits_for", ""), pause=1)
+        until("the wait for the upstream estate", lambda: f"{first} of {UPSTREAM}" in self.scene.look(DOWNSTREAM, second)["text"], pause=1)
         self.cloud.wait_for_end(second)
         assert "Plan" not in self.cloud.visited(second), self.cloud.visited(second)
         self.status_becomes(sha, "pending")

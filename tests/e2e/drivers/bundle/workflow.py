@@ -79,7 +79,8 @@ def cancelled_before_its_wait(scene, estate):
 
 def expired(scene, estate):
     """The five-minute check ends a run whose plan has not been approved in time."""
-    with isolation.settings(scene.cloud, lambda text: text + '\n[plans]\nexpiry = "1s"\n'):
+    scene.create_branches()
+    with isolation.settings(scene.cloud, lambda text: re.sub(r"(?m)^\[plans\]\n(.+\n)*", "", text) + '\n[plans]\nexpiry = "1s"\n'):
         run, _ = scene.pushed(estate, ONE % 1)
         until("the request for an approval", lambda: scene.cloud.has_asked(run), pause=1)
 
