@@ -183,12 +183,11 @@ def stale(scene, estate):
     assert rejected["code"] == "stale", rejected
     assert "test_thing.one" in rejected["text"] and only_applied_run(scene, estate) in rejected["text"], rejected["text"]
 
-    # The run that plans the commit again soon replaces this status.
-    def is_reported():
-        statuses = [status for context in scene.github.statuses_of(other).values() for status in context]
-        return any(state == "failure" and text.startswith("Failed (stale)") for state, text in statuses)
-
-    until(f"{estate}: the status of the stale plan", is_reported)
+    planned_again(scene, estate, rejected["run"])
+    asked = ("pending", "Waiting for approval: 0 to add, 1 to change, 0 to destroy")
+    until(f"{estate}: the status of the next plan", lambda: scene.status_of(other, estate) == asked)
+    states = {state for state, _ in scene.github.statuses_of(other)[f"plumbline/{estate}"]}
+    assert "success" not in states, states
     assert scene.things(estate)["one"][1]["size"] == 1, "the refused plan has changed nothing"
     return "a plan whose records moved while it waited is rejected as stale, naming the record and the run"
 

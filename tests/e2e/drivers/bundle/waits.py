@@ -59,12 +59,14 @@ def end_waiting_previews(scene: Scene, estate: str) -> None:
         status, response = scene.pull_request(head, base=BRANCH, number=PULL_REQUEST, action=action)
         assert status == 202, response
         first, second = in_order(scene, estate, response["runs"])
-        until("a paused preview, and one that waits", lambda: "Validate" in cloud.visited(first) and "WaitForUpstream" in cloud.visited(second),
-              pause=1)
+        until("a paused preview", lambda: "Validate" in cloud.visited(first), pause=1)
+        until("a preview that waits", lambda: cloud.body(f"runs/{estate}/{second}/state").get("task_token"), pause=1)
         return first, cloud.states.get_activity_task(activityArn=activity)["taskToken"], second
 
     _, older_token, older = previews(2, "opened")
     paused, token, newer = previews(3, "synchronize")
+    # The functions send this error only to a run from before the board.
+    cloud.states.send_task_failure(taskToken=cloud.body(f"runs/{estate}/{older}/state")["task_token"], error="Superseded")
     scene.wait(estate, older, "superseded")
     status, response = cloud.ask("POST", f"/runs/{newer}/cancel", {"estate": estate}, keys=scene.keys["grace"])
     assert status == 202, response
