@@ -172,7 +172,9 @@ fn reason_without_run(board: &Board, run: &Run, commit: &Commit) -> (&'static st
     let view = View::new(board);
     let push = board.push_of(estate, &commit.sha);
     let lacked = view.lacked(estate);
-    let is_lacked = pushes(&lacked).any(|lacked| push.is_none_or(|own| own == lacked.at));
+    // A new estate also lacks the commit at which the board began to follow its branch.
+    let is_lacked = view.estate(estate).is_some_and(|facts| facts.applied.is_none())
+        || pushes(&lacked).any(|lacked| push.is_none_or(|own| own == lacked.at));
     let runs = view.estate(estate).map(|facts| facts.runs).unwrap_or_default();
     let has_twin = runs.iter().any(|id| board.planned_push(estate, id) == push);
     if push.is_some_and(|push| !view.concerns(estate, push)) {
