@@ -4,7 +4,7 @@ use crate::order::client::planning_sender;
 use crate::order::declarations;
 use crate::order::previews::ProposedOrder;
 use engine_model::source::Source;
-use run_model::board::{Board, News, View};
+use run_model::board::{Board, News, Task, View};
 use run_model::source::Commit;
 use run_model::used_outputs::UsedOutputs;
 use run_step::environment::function::OpenBundle;
@@ -60,15 +60,15 @@ async fn declare(step: &Step<'_>, commit: &Commit, bundle: &OpenBundle) -> Resul
     let store = BoardStore::new(&step.states);
     let mut board = store.read_or_empty().await.map_err(RunStateError::from)?;
     // A push may come in between, and the board then ignores the news.
-    let mut is_changed = false;
     while let Some(news) = declaration(step, &board, commit, bundle).await? {
         let settled = store.submit(&planning_sender(&step.run), &[news]).await;
         board = settled.map_err(RunStateError::from)?.board;
-        is_changed = true;
     }
     let run = &step.run;
-    let must_wait = is_changed
-        && run.job.as_ref().is_some_and(|job| !job.is_early)
+    // The run of another estate may have brought the declaration, since this job got its turn.
+    let task = board.job_of(run.execution()).map(|job| job.task);
+    let had_turn = matches!(task, Some(Task::Plan { is_early: false, .. }));
+    let must_wait = had_turn
         && View::new(&board)
             .run(&run.estate, &run.run)
             .is_some_and(|it| !it.waiting_for.is_empty());
