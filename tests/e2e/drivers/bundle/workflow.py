@@ -22,7 +22,7 @@ import team
 import units
 import waits
 from cases import CASES, ONE
-from cloud import ROOT, SOAK, until
+from cloud import ROOT, SOAK, client, until
 from isolation import SESSION
 from scene import APPLY_TIMEOUT, CANARIES, Scene, main
 
@@ -219,6 +219,13 @@ def assert_permitted():
     return "no function was denied a request to the bucket"
 
 
+def stop_scheduled_checks(cloud):
+    """Cases start the five-minute check themselves. At other moments, it would act on their unpushed commits and temporary settings."""
+    known = client("scheduler").get_schedule(Name=cloud.resources["EstateSchedules"])
+    kept = {key: known[key] for key in ("Name", "ScheduleExpression", "FlexibleTimeWindow", "Target")}
+    client("scheduler").update_schedule(**kept, State="DISABLED")
+
+
 def run(programs, folder):
     left_out = NAMED_ONLY if SOAK or "EVERY_CASE" in os.environ else [*NAMED_ONLY, *REPETITIONS]
     wanted = sys.argv[2:] or ["main", *(name for name in CASES if name not in left_out), "altered"]
@@ -234,6 +241,7 @@ def run(programs, folder):
     scene = Scene(programs, folder, estates, first=guide.follow if "guide" in wanted else None,
                   more_settings=team.set_up if "ordered" in wanted else None)
     scene.say("template.yaml is deployed")
+    stop_scheduled_checks(scene.cloud)
     failures = []
 
     def case(name, work, *arguments):
