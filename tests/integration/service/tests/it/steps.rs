@@ -13,7 +13,7 @@ mod google_federation;
 mod hosted;
 mod inputs;
 mod invocation_settings;
-mod jobs;
+pub(crate) mod jobs;
 mod lifecycle;
 mod live;
 mod long_runner;
@@ -136,7 +136,7 @@ pub(crate) fn scene(deployment: &str) -> Scene {
 
 /// Polls a step on a stack at least as large as a function's. In an unoptimized build, a step needs
 /// most of a test thread's.
-fn on_own_stack<T>(step: impl Future<Output = T>) -> impl Future<Output = T> {
+pub(crate) fn on_own_stack<T>(step: impl Future<Output = T>) -> impl Future<Output = T> {
     const SIZE: usize = 8 << 20;
     let mut step = Box::pin(step);
     std::future::poll_fn(move |cx| stacker::maybe_grow(SIZE, SIZE, || step.as_mut().poll(cx)))

@@ -119,7 +119,7 @@ impl Scene {
             let run = run.clone();
             let outcome = Outcome::Planned;
             let invocation =
-                ReportInvocation { run, outcome, code: None, task_token: None, machine: None };
+                ReportInvocation { run, outcome, code: None, machine: None };
             run_control::report::report(&self.environment, invocation, None, async |_| Vec::new())
                 .await
                 .unwrap();

@@ -1,5 +1,6 @@
 //! Pages and reports about all estates: what they cost, and that they follow the run states.
 
+use super::board::BoardWriter;
 use super::webhooks::{delivery, delivery_of_push, runs, signature};
 use super::{ADA, GRACE, SECRET, Scene, Vault, body, reference, scene};
 use engine_model::environment::identifiers::{Principal, RunId};
@@ -60,6 +61,7 @@ async fn fleet(estates: usize) -> Fleet {
     let store = Arc::new(CountingStore::new(MemoryStore::default()));
     let states =
         RunStates::new(store.clone(), scene.clock.clone(), scene.environment.random.clone());
+    BoardWriter { environment: &scene.environment, states: &states }.submit(&[]).await;
     Fleet { scene, store, states, estates }
 }
 
@@ -356,7 +358,7 @@ async fn a_list_of_runs_reads_only_the_runs_that_it_returns() {
         fleet.run("e0000", &format!("r{number}"), Mode::Plan, status(Status::Told)).await;
     }
     let (list, requests) = fleet.get(GRACE, "/runs?estate=e0000", JSON).await;
-    // One listing for the runs, one for the drift checks of events, and the ledger.
+    // One listing for the runs, one for the drift checks of events, and the board.
     assert_eq!(&body(&list)["runs"][0]["run"], &json!("r999"));
     assert_eq!(requests, 50 + 3);
 }
@@ -400,12 +402,12 @@ async fn a_scan_of_a_thousand_estates_reads_the_runs_of_a_hundred() {
         }
     }
     let cancelled_but_not_woken = |state: &mut StoredRun| {
-        forge_status(state, Status::WaitingForApproval);
+        forge_status(state, Status::Fetched);
         state.progress.task_token = Some("token".into());
         apply_event(state, &Event::CancelledBy(Principal::from_stored(ADA)));
     };
     fleet.get(GRACE, "/", HTML).await;
-    fleet.run("e0999", "stopped", Mode::Deploy, cancelled_but_not_woken).await;
+    fleet.run("e0999", "stopped", Mode::Plan, cancelled_but_not_woken).await;
     let requests = fleet.scan("monday").await;
     assert!(
         requests.contains(&"fail token Cancelled".to_owned()),
@@ -477,10 +479,10 @@ async fn a_push_that_touches_three_estates_costs_the_same_among_a_thousand() {
             let module = if estate == "e0002" { "modules/shared" } else { "modules/other" };
             crate::planned::record(&states, estate, "0", &[module]).await;
         }
-        // Fill the cache of ledgers, as an earlier push does.
+        // Fill the cache of records, as an earlier push does.
         let deployment = scene.environment.deployment().await.unwrap();
         let branch = Branch { repository: "github.com/acme/infra".into(), name: "main".into() };
-        states.ledgers(&branch.estates(&deployment)).await.unwrap();
+        states.estate_records(&branch.estates(&deployment), usize::MAX).await.unwrap();
         let api =
             Api::with_states(&scene.environment, states, &scene.executions, &Vault).await.unwrap();
         assert!(

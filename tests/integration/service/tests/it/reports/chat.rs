@@ -78,7 +78,6 @@ impl Rig {
             run,
             outcome: Outcome::Planned,
             code: None,
-            task_token: None,
             machine: None,
         };
         assert!(

@@ -290,15 +290,14 @@ async fn a_push_that_moves_a_submodule_affects_the_estates_that_use_a_part_of_it
     }
     rig.head('a');
     for estate in ["network", "service"] {
-        success(rig.fetch(&rig.push(estate, '0', 'a').await).await.unwrap());
+        rig.fetch_job(&rig.push(estate, '0', 'a').await).await;
         rig.record_plan(estate, 'a').await;
     }
     rig.head('b');
     let network = rig.push("network", 'a', 'b').await;
-    success(rig.fetch(&network).await.unwrap());
+    rig.fetch_job(&network).await;
     assert_eq!(rig.host.count(&format!("tarball/{}", sha('d'))), 1);
-    let service = rig.fetch(&rig.push("service", 'a', 'b').await).await.unwrap();
-    assert!(matches!(service, Answer::NothingToDo { .. }), "{service:?}");
+    assert!(rig.is_skipped(&rig.push("service", 'a', 'b').await).await);
 }
 
 #[tokio::test]

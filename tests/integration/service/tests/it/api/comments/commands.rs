@@ -29,9 +29,10 @@ struct Team {
     scene: Scene,
     host: Arc<FakeHost>,
     inputs: Mutex<Vec<Value>>,
-    woken: Mutex<Vec<String>>,
+    /// The runs for which the board has started a job.
+    resumed: Mutex<Vec<String>>,
     comments: AtomicU64,
-    /// The seconds that it takes to wake a run.
+    /// The seconds that it takes to start such a job.
     latency: i64,
 }
 
@@ -39,11 +40,13 @@ struct Team {
 impl Executions for Team {
     async fn start(&self, _name: &str, input: &Value) -> Result<(), ExecutionError> {
         self.inputs.lock().unwrap().push(input.clone());
+        if input["run"].get("job").is_some_and(Value::is_object) {
+            self.resumed.lock().unwrap().push(input["run"]["run"].as_str().unwrap().to_owned());
+            self.scene.clock.advance(self.latency);
+        }
         Ok(())
     }
-    async fn succeed(&self, task_token: &str) -> Result<(), ExecutionError> {
-        self.woken.lock().unwrap().push(task_token.to_owned());
-        self.scene.clock.advance(self.latency);
+    async fn succeed(&self, _task_token: &str) -> Result<(), ExecutionError> {
         Ok(())
     }
     async fn fail(&self, _task_token: &str, _error: &str) -> Result<(), ExecutionError> {
@@ -73,7 +76,7 @@ async fn team() -> Team {
         scene,
         host,
         inputs: Mutex::default(),
-        woken: Mutex::default(),
+        resumed: Mutex::default(),
         comments: 0.into(),
         latency: 0,
     }
@@ -201,10 +204,7 @@ async fn approve_approves_the_waiting_runs_that_the_comments_show() {
     let approval = team.approval(network, "network").await.unwrap();
     assert_eq!(approval.principal.as_str(), GRACE);
     assert_eq!(&*approval.plan_digest, DIGEST);
-    assert_eq!(
-        *team.woken.lock().unwrap(),
-        [service, network].map(|run| format!("token-of-{run}"))
-    );
+    assert_eq!(*team.resumed.lock().unwrap(), [service.as_str(), network.as_str()]);
 }
 
 #[tokio::test]
