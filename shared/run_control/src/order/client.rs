@@ -7,7 +7,7 @@ use run_model::deployment::Deployment;
 use run_model::reference::{EstateReference, JobReference, Mode, RunReference};
 use run_step::environment::function::{FunctionEnvironment, FunctionEnvironmentError};
 use run_step::error::StepError;
-use run_store::board::{BoardError, BoardStore};
+use run_store::board::{BoardError, BoardStore, Settled};
 use run_store::states::{RunStateError, RunStates};
 use serde_json::json;
 use state_machine::executions::{ExecutionError, Executions};
@@ -50,6 +50,8 @@ pub struct BoardClient<'a> {
     sender: String,
     /// The executions that it need not start.
     started: Mutex<BTreeSet<String>>,
+    /// The board that it has last read or written.
+    last: Mutex<Option<Settled>>,
 }
 
 /// The present board. The first reader after an upgrade converts the ledgers.
@@ -80,7 +82,15 @@ impl<'a> BoardClient<'a> {
         sender: String,
     ) -> BoardClient<'a> {
         let started = Mutex::default();
-        BoardClient { environment, states, deployment, executions, sender, started }
+        BoardClient {
+            environment,
+            states,
+            deployment,
+            executions,
+            sender,
+            started,
+            last: Mutex::default(),
+        }
     }
 
     /// For a caller that is this execution, or that starts it itself.
@@ -110,7 +120,12 @@ impl<'a> BoardClient<'a> {
     /// Returns a board that has the news.
     pub async fn submit(&self, news: &[News]) -> Result<Board, OrderError> {
         let store = BoardStore::new(self.states);
-        let settled = match store.submit(&self.sender, news).await {
+        let last = self.last.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let submission = match last.filter(|_| !news.is_empty()) {
+            Some(last) => store.submit_after(last, &self.sender, news),
+            None => store.submit(&self.sender, news),
+        };
+        let settled = match submission.await {
             Err(BoardError::NotCreated) => {
                 read_board(self.environment, self.states).await?;
                 store.submit(&self.sender, news).await?
@@ -118,7 +133,9 @@ impl<'a> BoardClient<'a> {
             settled => settled?,
         };
         self.start(&settled.to_start).await?;
-        Ok(settled.board)
+        let board = settled.board.clone();
+        *self.last.lock().unwrap_or_else(PoisonError::into_inner) = Some(settled);
+        Ok(board)
     }
 
     pub(crate) async fn start(&self, jobs: &[Job]) -> Result<(), ExecutionError> {

@@ -64,6 +64,17 @@ impl<'a> BoardStore<'a> {
         Box::pin(Submission::new(self.states, sender, news).run())
     }
 
+    /// Like [`Self::submit`], for a caller that has just got `last` from it. Without other writers,
+    /// this takes only the write.
+    pub fn submit_after(
+        self,
+        last: Settled,
+        sender: &'a str,
+        news: &'a [News],
+    ) -> BoxFuture<'a, Result<Settled, BoardError>> {
+        Box::pin(Submission::new(self.states, sender, news).run_after(last))
+    }
+
     /// Stores a deployment's first board, after [`BoardError::NotCreated`]. If another writer has
     /// done so, that board stays. The next submission gets all its jobs to start.
     pub async fn create(self, board: &Board) -> Result<(), BoardError> {

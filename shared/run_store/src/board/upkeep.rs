@@ -61,7 +61,7 @@ pub(super) async fn restore(states: &RunStates, earlier: &[u8]) -> Result<Board,
     let version = present.map(|record| record.version).unwrap_or_default();
     match write(states, &new_header(states), &board, &version).await {
         Err(BoardError::Store(StoreError::Conflict { .. })) => return Err(BoardError::Contended),
-        result => result?,
+        result => drop(result?),
     }
     mark(states, &Version::absent()).await?;
     Ok(board)
@@ -74,9 +74,9 @@ async fn mark(states: &RunStates, expected: &Version) -> Result<(), BoardError> 
 }
 
 /// For a write whose purpose another writer's serves as well.
-fn unless_beaten(result: Result<(), BoardError>) -> Result<(), BoardError> {
+fn unless_beaten<T>(result: Result<T, BoardError>) -> Result<(), BoardError> {
     match result {
         Err(BoardError::Store(StoreError::Conflict { .. })) => Ok(()),
-        result => result,
+        result => result.map(drop),
     }
 }
