@@ -4,20 +4,19 @@ use super::client::in_query;
 use super::error::ApiError;
 use super::names::named;
 use super::{Api, ApiRequest, ApiResponse};
+use crate::batch::Batch;
 use crate::placing::{occasion, place};
 use crate::responses::{self, Decided};
 use engine_model::environment::identifiers::{Principal, RunId};
 use run_model::approvers::{Allowed, Occasion, Refusal, is_approver};
 use run_model::board::{News, View};
 use run_model::deployment::Action;
-use run_model::placement::Placement;
 use run_model::reference::PlanReference;
-use run_model::run::lifecycle::{Event, Turn};
+use run_model::run::lifecycle::Turn;
 use run_model::run::{AnyRequest, Run};
 use run_model::status::Status;
 use run_store::approval::{self, Approval, ApprovalError, Decision};
 use run_store::joint_approval;
-use run_store::states::RunStateError;
 use serde::Deserialize;
 
 /// The body of approvals and rejections.
@@ -66,18 +65,8 @@ impl Api<'_> {
         request: &ApiRequest,
         run: &str,
     ) -> Result<ApiResponse, ApiError> {
-        let state = self.approve_plan(request, run, &DecideOnPlan::from_request(request)?).await?;
+        let state = self.decide_alone(request, run, Decision::Approved).await?;
         Ok(decided(request, &state, responses::Decision::Approved))
-    }
-
-    /// Records an approval, and resumes the run.
-    pub(crate) async fn approve_plan(
-        &self,
-        request: &ApiRequest,
-        run: &str,
-        body: &DecideOnPlan,
-    ) -> Result<Run, ApiError> {
-        self.decide(request, run, body, Decision::Approved).await
     }
 
     pub(super) async fn decline(
@@ -85,18 +74,22 @@ impl Api<'_> {
         request: &ApiRequest,
         run: &str,
     ) -> Result<ApiResponse, ApiError> {
-        let state = self.decline_plan(request, run, &DecideOnPlan::from_request(request)?).await?;
+        let state = self.decide_alone(request, run, Decision::Declined).await?;
         Ok(decided(request, &state, responses::Decision::Declined))
     }
 
-    /// Records a rejection, and ends the run.
-    pub(crate) async fn decline_plan(
+    async fn decide_alone(
         &self,
         request: &ApiRequest,
         run: &str,
-        body: &DecideOnPlan,
+        decision: Decision,
     ) -> Result<Run, ApiError> {
-        self.decide(request, run, body, Decision::Declined).await
+        let body = DecideOnPlan::from_request(request)?;
+        let client = self.client(format!("decision {run}"));
+        let batch = Batch::new(&client);
+        let state = self.decide(&batch, request, run, &body, decision).await?;
+        self.submit_batch(batch).await?;
+        Ok(state)
     }
 
     /// Why an approver of the estate may not approve this waiting run. This only decides what a
@@ -148,9 +141,10 @@ impl Api<'_> {
         request.principal.as_ref().filter(may_decide).ok_or(denial)
     }
 
-    /// Records a decision and then tells the board, so that the apply step always finds it.
-    async fn decide(
+    /// Records a decision before the board hears of it, so that the apply step always finds it.
+    pub(crate) async fn decide(
         &self,
+        batch: &Batch<'_>,
         request: &ApiRequest,
         run: &str,
         body: &DecideOnPlan,
@@ -162,8 +156,7 @@ impl Api<'_> {
         if !is_approver(&self.deployment, &estate.0, principal, Occasion::Held) {
             self.permitted(request, Action::Approve, &estate)?;
         }
-        let client = self.client(format!("decision {id}"));
-        let board = client.open().await?;
+        let board = batch.board().await?;
         let view = View::new(&board);
         let mut state = self.states.read_with_rendering(&estate, &id).await?;
         let (shown, was_waiting) =
@@ -196,7 +189,7 @@ impl Api<'_> {
             let states = &self.states;
             let recorded = approval::record(states, &estate, &id, plan, decision, principal).await;
             unless_same(recorded, decision, plan)?;
-            client.submit(&[News::Declined { estate, run: id }]).await?;
+            batch.add(News::Declined { estate, run: id }).await;
             return Ok(state);
         }
 
@@ -218,15 +211,8 @@ impl Api<'_> {
             let early = self.early_approval(&state, principal, seen.digest().0.clone());
             states.record_early_approval(&estate, &id, &early).await?;
         }
-        let approved = News::Approved { estate: estate.clone(), run: id.clone(), shown: seen };
-        let board = client.submit(&[approved]).await?;
-        if let Some(placement) = Placement::new(&View::new(&board), deployment, &state.request) {
-            match states.handle(&estate, &id, &Event::Placed(placement.turn)).await {
-                // The execution may already have ended the run.
-                Ok(_) | Err(RunStateError::Ended { .. }) => {}
-                Err(error) => return Err(error.into()),
-            }
-        }
+        let approved = News::Approved { estate, run: id, shown: seen };
+        batch.add_approval(approved, state.request.clone()).await;
         Ok(state)
     }
 

@@ -4,6 +4,7 @@
 #![warn(clippy::let_underscore_must_use, clippy::unused_result_ok)]
 
 mod acknowledging;
+mod batch;
 mod browser;
 pub mod client;
 mod commands;

@@ -5,6 +5,7 @@
 
 use super::named_plans::NamedPlan;
 use super::{AT_ONCE, is_before_final_plan};
+use crate::batch::{BATCH_SIZE, Batch};
 use crate::error::ApiError;
 use crate::placing::place;
 use crate::responses::{ApprovedPlan, RolloutApproved};
@@ -26,20 +27,31 @@ impl Api<'_> {
     ) -> Result<ApiResponse, ApiError> {
         let plans = NamedPlan::all(request, &["plan", "override"])?;
         let limit = TimeLimit::start(self.states.clock());
+        let client = self.client(format!("decisions {sha}"));
         // Approve early plans first, because a downstream run plans again as soon as the runs
         // before it have applied.
-        let early: Vec<_> =
-            plans.iter().map(|plan| self.approve_if_early(request, sha, plan, limit)).collect();
-        let early: Vec<_> = iter(early).buffered(AT_ONCE).collect().await;
-        let rest = plans.iter().zip(early).map(|(plan, early)| async move {
-            let is_early = early?;
-            if !is_early {
-                limit.check()?;
-                self.approve_plan(request, &plan.run, &plan.single()).await?;
+        let mut results = Vec::new();
+        for plans in plans.chunks(BATCH_SIZE) {
+            let batch = Batch::new(&client);
+            let approve = |plan| self.approve_if_early(&batch, request, sha, plan, limit);
+            let approvals: Vec<_> = plans.iter().map(approve).collect();
+            let mut early: Vec<_> = iter(approvals).buffered(AT_ONCE).collect().await;
+            self.submit_batch_in_time(batch, &mut early).await?;
+            results.extend(early);
+        }
+        let rest: Vec<usize> =
+            (0..plans.len()).filter(|index| matches!(results[*index], Ok(false))).collect();
+        for indices in rest.chunks(BATCH_SIZE) {
+            let batch = Batch::new(&client);
+            let approve =
+                |index: &usize| self.approve_final(&batch, request, &plans[*index], limit);
+            let approvals: Vec<_> = indices.iter().map(approve).collect();
+            let mut approved: Vec<_> = iter(approvals).buffered(AT_ONCE).collect().await;
+            self.submit_batch_in_time(batch, &mut approved).await?;
+            for (index, result) in indices.iter().zip(approved) {
+                results[*index] = result.map(|()| false);
             }
-            Ok::<bool, ApiError>(is_early)
-        });
-        let results: Vec<_> = iter(rest.collect::<Vec<_>>()).buffered(AT_ONCE).collect().await;
+        }
         let mut body = RolloutApproved::default();
         for (NamedPlan { estate, run, .. }, result) in plans.into_iter().zip(results) {
             match result {
@@ -59,10 +71,22 @@ impl Api<'_> {
         )
     }
 
+    async fn approve_final(
+        &self,
+        batch: &Batch<'_>,
+        request: &ApiRequest,
+        plan: &NamedPlan,
+        limit: TimeLimit<'_>,
+    ) -> Result<(), ApiError> {
+        limit.check()?;
+        self.decide(batch, request, &plan.run, &plan.single(), Decision::Approved).await.map(drop)
+    }
+
     /// Checks that the run belongs to the rollout. Returns whether the digest is that of its early
     /// plan, which is then approved.
     async fn approve_if_early(
         &self,
+        batch: &Batch<'_>,
         request: &ApiRequest,
         sha: &str,
         named_plan: &NamedPlan,
@@ -80,12 +104,13 @@ impl Api<'_> {
         {
             return Ok(true);
         }
-        self.approve_early_plan(&run, principal, &named_plan.digest).await
+        self.approve_early_plan(batch, &run, principal, &named_plan.digest).await
     }
 
     /// Approves the run's early plan if it has this digest, and returns whether it has.
     pub(crate) async fn approve_early_plan(
         &self,
+        batch: &Batch<'_>,
         run: &Run,
         principal: &Principal,
         digest: &str,
@@ -97,8 +122,7 @@ impl Api<'_> {
         if !is_before_final_plan(run) {
             return Err(ApiError::EarlyPlanReplaced { run: run.id.to_string() });
         }
-        let client = self.client(format!("decision {}", run.id));
-        let board = client.open().await?;
+        let board = batch.board().await?;
         let view = View::new(&board);
         let mut placed = run.clone();
         let placement = place(&view, &self.deployment, &mut placed);
@@ -113,7 +137,7 @@ impl Api<'_> {
         let approval = self.early_approval(&placed, principal, digest.to_owned());
         self.states.record_early_approval(&run.estate, &run.id, &approval).await?;
         let (estate, run) = (run.estate.clone(), run.id.clone());
-        client.submit(&[News::Approved { estate, run, shown }]).await?;
+        batch.add(News::Approved { estate, run, shown }).await;
         Ok(true)
     }
 
