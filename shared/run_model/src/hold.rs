@@ -53,9 +53,10 @@ pub enum HoldReason {
         command: String,
         run: RunId,
     },
+    /// No push is known to have caused the plan's changes.
+    Unconfirmed,
 
     // Only the runs of releases up to 0.1.5 have the rest.
-    Unconfirmed,
     Declined {
         run: RunId,
     },
@@ -71,7 +72,10 @@ pub enum HoldReason {
 impl HoldReason {
     /// Whether the plan itself has shown it, and not the board.
     pub fn is_of_plan(&self) -> bool {
-        matches!(self, HoldReason::Renamed(_) | HoldReason::CommandInDoubt { .. })
+        matches!(
+            self,
+            HoldReason::Renamed(_) | HoldReason::CommandInDoubt { .. } | HoldReason::Unconfirmed
+        )
     }
 }
 

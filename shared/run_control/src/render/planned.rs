@@ -3,7 +3,9 @@
 use super::{early_plan, plan_facts, signed};
 use crate::order::describing::describe;
 use crate::usage;
-use run_model::board::{Board, Concern, JobId, Kind, News, Plan, PlanResult, RunView, Tick, View};
+use run_model::board::{
+    Board, Cause, Concern, JobId, Kind, News, Plan, PlanResult, RunView, Tick, View,
+};
 use run_model::carried::{History, pushes};
 use run_model::placement::Placement;
 use run_model::reference::PlanReference;
@@ -27,6 +29,9 @@ pub(super) struct PlanJob<'a> {
     pub(super) history: StoredHistory<'a>,
     pub(super) hosts: &'a RepositoryHosts,
     concerns: Vec<(Tick, Concern)>,
+    /// Whether the plan shows that the run's pushes do not concern its estate. Its changes are then
+    /// drift, or were on the branch before the deployment first saw that.
+    pub(super) has_no_cause: bool,
 }
 
 impl PlanJob<'_> {
@@ -71,7 +76,10 @@ pub(crate) async fn news(
     usage::after_plan(step, board.planned_push(&id.estate, &id.run).unwrap_or_default()).await?;
     let history = step.states.history(&hosts.deployment, &id.estate).await?;
     let concerns = concerns(history.on(&view), &open);
-    let job = PlanJob { id, board, history, hosts, concerns };
+    let unrelated = concerns.iter().filter(|(_, concern)| *concern == Concern::Unrelated).count();
+    let has_no_cause =
+        *open.cause == Cause::Push && open.follows.is_empty() && unrelated == open.applies.len();
+    let job = PlanJob { id, board, history, hosts, concerns, has_no_cause };
     if step.run.job.as_ref().is_some_and(|job| job.is_early) {
         return Ok(vec![job.news(Box::pin(early_plan::render(step, &job, response)).await?)]);
     }

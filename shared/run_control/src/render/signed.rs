@@ -57,7 +57,10 @@ pub(super) async fn render(
     let dependencies = plan_facts::dependencies(&step.state, kind == Kind::Full);
     let digest = reference.plan_digest.clone();
     let mut facts = plan_facts::with_changes(&plan.plan, digest, dependencies);
-    let own_hold = hold_by_plan(step.origin()?, plan);
+    let mut own_hold = hold_by_plan(step.origin()?, plan);
+    if job.has_no_cause {
+        own_hold.extend([HoldReason::Unconfirmed]);
+    }
     facts.has_objection = !own_hold.is_empty() || has_objection(step.origin()?, plan);
     let after = job.after(&facts);
     let view = View::new(&after);

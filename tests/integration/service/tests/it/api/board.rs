@@ -35,16 +35,16 @@ fn job_of(board: &Board, run: &StoredRun) -> Option<Job> {
 }
 
 pub(crate) fn plan(result: PlanResult) -> Plan {
-        Plan {
-            digest: PlanDigest(DIGEST.to_owned()),
-            result,
-            changes_outputs: false,
-            removal: None,
-            deletes: BTreeSet::new(),
-            creates: BTreeSet::new(),
-            repeats_command: false,
-            dependencies: Dependencies::default(),
-        }
+    Plan {
+        digest: PlanDigest(DIGEST.to_owned()),
+        result,
+        changes_outputs: false,
+        removal: None,
+        deletes: BTreeSet::new(),
+        creates: BTreeSet::new(),
+        repeats_command: false,
+        dependencies: Dependencies::default(),
+    }
 }
 
 impl BoardWriter<'_> {

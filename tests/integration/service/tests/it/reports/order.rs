@@ -208,7 +208,8 @@ async fn principals_with_a_login_in_common_are_one_person() {
     for (name, _) in people {
         let principal = Principal::from_stored(name);
         let checked =
-            approval::check(&states, &deployment, view, &state, &principal, Occasion::Waiting).await;
+            approval::check(&states, &deployment, view, &state, &principal, Occasion::Waiting)
+                .await;
         assert_eq!(
             matches!(checked, Err(ApprovalError::Refused(Refusal::OwnChange { .. }))),
             name != "grace",

@@ -212,7 +212,8 @@ async fn assert_first_push_after_upgrade_is_held(mut service: Service) {
     let branch = board.settings_of(&estate).unwrap().branch.as_ref().unwrap();
     let head = &*board.head(branch).unwrap().commit;
     let failed = (before.behind > 0).then_some(head);
-    let applied = before.applied_commit.as_ref().map(|commit| json!({"commit": commit, "run": "a"}));
+    let applied =
+        before.applied_commit.as_ref().map(|commit| json!({"commit": commit, "run": "a"}));
     let unapplied =
         failed.map(|commit| json!({"run": "r", "source": {"commit": commit}, "authors": ["ada"]}));
     let ledger = json!({
