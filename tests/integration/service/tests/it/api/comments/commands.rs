@@ -16,12 +16,14 @@ use run_model::artifact::digest;
 use run_model::run::StoredRun;
 use run_store::approval;
 use run_store::approval::Approval;
+use run_store::states::RunStates;
 use run_store::stores::DeploymentStores;
 use serde_json::{Value, json};
 use state_machine::executions::{ExecutionError, Executions};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use test_environment::Nowhere;
+use test_kit::HookedStore;
 use test_runs::fake_host::FakeHost;
 
 /// A deployment whose repositories have tokens, with a state machine that only delivers replies.
@@ -32,7 +34,7 @@ struct Team {
     /// The runs for which the board has started a job.
     resumed: Mutex<Vec<String>>,
     comments: AtomicU64,
-    /// The seconds that it takes to start such a job.
+    /// The seconds that it takes to record an approval.
     latency: i64,
 }
 
@@ -42,7 +44,6 @@ impl Executions for Team {
         self.inputs.lock().unwrap().push(input.clone());
         if input["run"].get("job").is_some_and(Value::is_object) {
             self.resumed.lock().unwrap().push(input["run"]["run"].as_str().unwrap().to_owned());
-            self.scene.clock.advance(self.latency);
         }
         Ok(())
     }
@@ -100,10 +101,27 @@ impl Team {
         Outbox::open(environment, &served_by(&self.host, environment).await).await.unwrap()
     }
 
+    async fn slow_states(&self) -> RunStates {
+        let Scene { environment, folder, clock, .. } = &self.scene;
+        let project = &environment.project().unwrap();
+        let stores = DeploymentStores { project, root: folder.path(), store_environment: &Nowhere };
+        let latency = self.latency;
+        let slowed = clock.clone();
+        let store = HookedStore::new(stores.runs().await.unwrap()).before(move |call| {
+            if call.method.is_write() && call.target.contains("approval") {
+                slowed.advance(latency);
+            }
+            async { Ok(()) }
+        });
+        RunStates::new(Arc::new(store), clock.clone(), environment.random.clone())
+    }
+
     /// Sends a webhook request. Returns the response, and the comments that were posted in reply.
     async fn send(&self, request: &ApiRequest) -> (ApiResponse, String) {
         let before = self.host.comments().len();
-        let api = Api::open(&self.scene.environment, self, &Vault).await.unwrap();
+        let environment = &self.scene.environment;
+        let api = Api::with_states(environment, self.slow_states().await, self, &Vault);
+        let api = api.await.unwrap();
         let response = api.handle(request).await.unwrap();
         let inputs = std::mem::take(&mut *self.inputs.lock().unwrap());
         for input in inputs {
