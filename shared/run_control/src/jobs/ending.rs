@@ -178,6 +178,11 @@ pub(super) fn reported(outcome: board::Outcome, run: &Run) -> (Outcome, Option<S
     let own_code = run.progress.code.clone();
     let code = |code: &str| Some(code.to_owned());
     match outcome {
+        board::Outcome::Succeeded
+            if run.kind() == RunKind::Submitted && own_code.as_deref() == Some(NOT_ENABLED) =>
+        {
+            (Outcome::Failed, own_code)
+        }
         board::Outcome::Succeeded => (Outcome::Planned, None),
         board::Outcome::Superseded => (Outcome::Superseded, None),
         board::Outcome::Declined if run.cancelled_by().is_some() => {

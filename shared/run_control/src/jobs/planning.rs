@@ -132,11 +132,13 @@ fn unrelated_pushes(history: History<'_>, run: &RunView<'_>) -> Option<Vec<(Tick
     let board = history.view.board();
     let applied = board.last_concern(history.name, board.applied_push(history.name));
     let known = history.record.knowledge_at(applied);
+    // The board keeps a known concern, so the estate would go on lacking that push.
+    let possible = history.view.possible_concerns(history.name);
     let mut concerns = Vec::new();
     for push in pushes(&run.applies) {
         let moves = history.moves_of(push);
         let concern = history.record.concern_of(history.follower, moves, known);
-        if moves.is_empty() || concern != Concern::Unrelated {
+        if moves.is_empty() || concern != Concern::Unrelated || !possible.contains(push) {
             return None;
         }
         concerns.push((push.at, concern));

@@ -51,6 +51,10 @@ fn name(origin: &mut Origin, history: History<'_>, open: &RunView<'_>) {
             change.title.clone_from(&origin.title);
         }
     }
+    for change in changes.undoes.listed.iter_mut().filter(|change| change.title.is_none()) {
+        let applied = history.record.applied.iter().find(|it| it.commit == change.commit);
+        change.title = applied.and_then(|applied| applied.title.clone());
+    }
     // The run's commit describes most runs as well. That is also so for a first run, because the
     // board does not know the commits before its start.
     let is_first = history.record.applied.is_empty() && changes == RunChanges::default();

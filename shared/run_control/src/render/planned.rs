@@ -7,6 +7,7 @@ use run_model::board::{
     Board, Cause, Concern, JobId, Kind, News, Plan, PlanResult, RunView, Tick, View,
 };
 use run_model::carried::{History, pushes};
+use run_model::codes::NOT_ENABLED;
 use run_model::placement::Placement;
 use run_model::reference::PlanReference;
 use run_model::run::lifecycle::Turn;
@@ -97,6 +98,10 @@ pub(crate) async fn news(
         // The plan of a paused estate is not stored.
         Some("nothing_to_do") if step.state.progress.has_changes => PlanResult::Changes,
         Some("nothing_to_do") => PlanResult::Empty,
+        // The request fails, but an estate that is not enabled lacks nothing.
+        _ if step.state.request.is_undeclared && response["code"] == NOT_ENABLED => {
+            PlanResult::Empty
+        }
         _ => PlanResult::Failed,
     };
     if result == PlanResult::Failed && step.state.progress.code.is_none() {
