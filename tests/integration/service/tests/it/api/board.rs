@@ -16,7 +16,7 @@ use run_model::source::{Commit, Revision, RevisionName, RunSource};
 use run_model::status::Status;
 use run_model::used_outputs::UsedOutputs;
 use run_step::environment::function::FunctionEnvironment;
-use run_store::history::branch::Branch;
+use run_store::history::branch::{Branch, follower};
 use run_store::history::log::StoredLog;
 use run_store::states::RunStates;
 use std::collections::{BTreeMap, BTreeSet};
@@ -42,7 +42,7 @@ pub(crate) fn plan(result: PlanResult) -> Plan {
         removal: None,
         deletes: BTreeSet::new(),
         creates: BTreeSet::new(),
-        repeats_command: false,
+        has_objection: false,
         dependencies: Dependencies::default(),
     }
 }
@@ -83,10 +83,13 @@ impl BoardWriter<'_> {
         let branch = Branch::from_commit(commit);
         let mut concerns = BTreeMap::new();
         let mut runs = BTreeMap::new();
-        for estate in branch.estates(&self.environment.deployment().await.unwrap()) {
+        let deployment = self.environment.deployment().await.unwrap();
+        for estate in branch.estates(&deployment) {
             let run = run_of(commit, &estate, Mode::Deploy, origin.before.as_deref());
             if self.states.stored_run(&estate, &run).await.is_ok() {
-                concerns.insert(estate.clone(), Concern::Known);
+                let has_paths = !follower(&deployment, &estate).paths.is_empty();
+                let concern = if has_paths { Concern::Known } else { Concern::Possible };
+                concerns.insert(estate.clone(), concern);
                 runs.insert(estate, run);
             } else {
                 concerns.insert(estate, Concern::Unrelated);
@@ -110,7 +113,7 @@ impl BoardWriter<'_> {
                 before: None,
                 commit: START.to_owned(),
                 movement: Movement::Start,
-                concerns: BTreeMap::new(),
+                concerns: concerns.keys().map(|name| (name.clone(), Concern::Unrelated)).collect(),
                 runs: BTreeMap::new(),
             };
             board = self.submit(&[News::Pushed(start)]).await;

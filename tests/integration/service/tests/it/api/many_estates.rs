@@ -29,6 +29,8 @@ use views::run_report::{ChangeReport, DiffRow, PlanReport, RowValue, StepReport}
 
 const HTML: &str = "text/html";
 const JSON: &str = "application/json";
+/// The reads of the board, and of a branch's log under its present and its earlier key.
+const BOARD: u64 = 3;
 const LAMBDA_LIMIT: usize = 6 << 20;
 
 /// A deployment whose run states are in memory, with the requests counted.
@@ -190,9 +192,13 @@ async fn a_thousand_estates_take_a_handful_of_requests() {
         }
     }
     let (first, requests) = fleet.get(GRACE, "/", HTML).await;
-    assert_eq!(requests, 1_007, "two caches, three lists, each summary, and the new caches");
+    assert_eq!(
+        requests,
+        1_007 + BOARD,
+        "two caches, three lists, each summary, and the new caches"
+    );
     assert!(first.body.contains("1000 estates") && !first.body.contains("Still loading"));
-    assert_eq!(fleet.get(GRACE, "/", HTML).await, (first, 5));
+    assert_eq!(fleet.get(GRACE, "/", HTML).await, (first, 5 + BOARD));
     assert_eq!(fleet.get(GRACE, "/drift", HTML).await.1, 4);
     let (report, requests) = fleet.get(GRACE, "/drift", JSON).await;
     assert_eq!(body(&report)["estates"].as_array().unwrap().len(), 1_000);
@@ -209,7 +215,7 @@ async fn a_thousand_estates_take_a_handful_of_requests() {
     );
     let (page, requests) = fleet.get(GRACE, "/", HTML).await;
     assert!(waiting(&page).contains("runs/new?estate=e0777"));
-    assert_eq!(requests, 7, "and one summary, and the waiting run");
+    assert_eq!(requests, 7 + BOARD, "and one summary, and the waiting run");
 
     let with_estate = fleet.get(GRACE, "/runs/new?estate=e0777", JSON).await;
     assert_eq!(fleet.get(GRACE, "/runs/new", JSON).await, (with_estate.0, with_estate.1 + 1));
@@ -224,7 +230,7 @@ async fn a_thousand_estates_take_a_handful_of_requests() {
     fleet.get(GRACE, "/", HTML).await;
     let (page, requests) = fleet.get(GRACE, "/", HTML).await;
     assert_eq!(waiting(&page).matches("class=\"review\"").count(), 1);
-    assert_eq!(requests, 15);
+    assert_eq!(requests, 15 + BOARD);
     assert!(waiting(&page).contains("and 994 more"), "the runs of one commit are one rollout");
 }
 
@@ -358,9 +364,9 @@ async fn a_list_of_runs_reads_only_the_runs_that_it_returns() {
         fleet.run("e0000", &format!("r{number}"), Mode::Plan, status(Status::Told)).await;
     }
     let (list, requests) = fleet.get(GRACE, "/runs?estate=e0000", JSON).await;
-    // One listing for the runs, one for the drift checks of events, and the board.
+    // One listing for the runs, one for the drift checks of events, and the estate's record.
     assert_eq!(&body(&list)["runs"][0]["run"], &json!("r999"));
-    assert_eq!(requests, 50 + 3);
+    assert_eq!(requests, 50 + 3 + BOARD);
 }
 
 #[tokio::test]

@@ -136,7 +136,7 @@ async fn a_refusal_ends_the_wait() {
     assert_eq!(scene.take_tasks().await, [format!("report {run} Declined")]);
     let path = format!("/runs/{run}/approve");
     assert_eq!(scene.post(GRACE, &path, decision(DIGEST)).await.status, 409, "it was decided");
-    assert!(scene.take_requests().is_empty());
+    assert!(scene.take_tasks().await.iter().all(|task| *task == format!("report {run} Declined")));
 }
 
 #[tokio::test]

@@ -115,11 +115,23 @@ fn a_merge_to_500_estates_ends_with_requests_in_proportion() {
     }
 }
 
-/// The push changes one estate, which needs no approval. All its requests for the board are serial.
+/// The push changes one estate, which needs no approval. Its apply waits for all requests for the
+/// board, except those of its report.
 #[test]
 fn ordering_costs_a_push_at_most_six_serial_requests() {
     let counts = Team::simulate_push(size_or(6, 1));
     assert!(counts.problems.is_empty(), "{:#?}", counts.problems);
-    println!("\n{counts}");
     assert_eq!(counts.for_unit(Unit::Runs)["deploy applied"], 1);
+    let mut before_apply = 0;
+    let mut after_apply = 0;
+    for unit in [Unit::StoreReads, Unit::StoreWrites, Unit::Listings] {
+        for (subject, count) in counts.for_unit(unit) {
+            if subject.starts_with("Report outcome: runs/~board") {
+                after_apply += count;
+            } else if subject.contains("runs/~board") {
+                before_apply += count;
+            }
+        }
+    }
+    assert!(before_apply <= 6 && after_apply <= 3, "{counts}");
 }

@@ -128,6 +128,10 @@ impl Team {
     async fn new(time: Time, size: Size, story: Story) -> Team {
         let is_required = story != Story::Push;
         let mut settings = SETTINGS.to_owned();
+        if story == Story::Push {
+            // The combined status reads the board too, but orders nothing.
+            settings = settings.replace("combined_status = true", "");
+        }
         let mut project = String::new();
         let mut files = shared_module(0);
         for estate in 0..size.estates {

@@ -63,7 +63,7 @@ impl Rig {
     async fn planned(&self) -> Result<String, String> {
         let run = self.begin("network", Mode::Deploy, self.commit('a', None), None).await;
         let run = success(self.fetch(&run).await.unwrap());
-        match self.scene.plan(&run).await {
+        match self.scene.try_to_plan(&run).await.unwrap() {
             Answer::Failed { run, code } => {
                 let text = self.scene.report(&run, Outcome::Failed, Some(&code)).await.text;
                 Err(text.split_whitespace().collect::<Vec<_>>().join(" "))

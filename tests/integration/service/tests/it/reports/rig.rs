@@ -46,7 +46,7 @@ pub(super) async fn rig(repository: &'static str) -> Rig {
 
 /// A test deployment with `more` appended to its `deployment.toml`.
 pub(super) async fn rig_with(repository: &'static str, extra_settings: &str) -> Rig {
-    rig_with_repository(repository, "", extra_settings).await
+    rig_with_repository(repository, "webhook_secret = 's'\n", extra_settings).await
 }
 
 /// A test deployment with `keys` added to its repository's table, and `more` appended to its
@@ -67,7 +67,11 @@ pub(super) async fn rig_with_repository(
     scene.environment.clock = Arc::new(SkippingClock(clock.clone()));
     // Beginning a run also stores the deployment's settings.
     scene.begin("first", Mode::Drift).await;
-    Rig { scene, host: Arc::default(), clock, repository }
+    let host = Arc::new(FakeHost::default());
+    for pull_requests in ["/pulls", "/merge_requests"] {
+        host.json(pull_requests, &json!([]));
+    }
+    Rig { scene, host, clock, repository }
 }
 
 impl Rig {

@@ -20,6 +20,7 @@ use run_store::states::RunStates;
 use run_store::stores::DeploymentStores;
 use serde_json::{Value, json};
 use state_machine::executions::{ExecutionError, Executions};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use test_environment::Nowhere;
@@ -31,8 +32,8 @@ struct Team {
     scene: Scene,
     host: Arc<FakeHost>,
     inputs: Mutex<Vec<Value>>,
-    /// The runs for which the board has started a job.
-    resumed: Mutex<Vec<String>>,
+    /// The run of each execution that the board has started.
+    resumed: Mutex<BTreeMap<String, String>>,
     comments: AtomicU64,
     /// The seconds that it takes to record an approval.
     latency: i64,
@@ -40,10 +41,11 @@ struct Team {
 
 #[async_trait]
 impl Executions for Team {
-    async fn start(&self, _name: &str, input: &Value) -> Result<(), ExecutionError> {
+    async fn start(&self, name: &str, input: &Value) -> Result<(), ExecutionError> {
         self.inputs.lock().unwrap().push(input.clone());
         if input["run"].get("job").is_some_and(Value::is_object) {
-            self.resumed.lock().unwrap().push(input["run"]["run"].as_str().unwrap().to_owned());
+            let run = input["run"]["run"].as_str().unwrap().to_owned();
+            self.resumed.lock().unwrap().insert(name.to_owned(), run);
         }
         Ok(())
     }
@@ -222,7 +224,9 @@ async fn approve_approves_the_waiting_runs_that_the_comments_show() {
     let approval = team.approval(network, "network").await.unwrap();
     assert_eq!(approval.principal.as_str(), GRACE);
     assert_eq!(&*approval.plan_digest, DIGEST);
-    assert_eq!(*team.resumed.lock().unwrap(), [service.as_str(), network.as_str()]);
+    let resumed = team.resumed.lock().unwrap();
+    assert_eq!(resumed.len(), 2);
+    assert_eq!(BTreeSet::from_iter(resumed.values()), [service, network].into());
 }
 
 #[tokio::test]

@@ -6,6 +6,7 @@ use run_model::board::View;
 use run_model::hold::HoldReason;
 use run_store::history::branch::Branch;
 use run_store::{approval, keys};
+use serde_json::json;
 
 const PROJECT: &str = "[estates.app]\ndirectory = 'app'\n[estates.db]\ndirectory = 'db'\n";
 const RESOURCE: &str = r#"resource "terraform_data" "a" {}"#;
@@ -77,7 +78,10 @@ async fn a_branch_that_is_followed_again_applies_nothing_by_itself() {
     let mut service = deployed(Some("['db']")).await;
     service.check().await;
     let both = settings(Some("['db']"));
-    service.configure(&both.replace("paths =", "branch = 'other'\npaths =")).await;
+    let other = json!({"object": {"type": "commit", "sha": sha(service.repository.lock().main)}});
+    service.repository.lock().pages.insert("git/ref/heads/other".to_owned(), other);
+    service.configure(&both.replace("paths = ['db']", "branch = 'other'\npaths = ['db']")).await;
+    service.check().await;
     assert!(service.push(&[("db/main.tf", CHANGED)]).await.started.is_empty());
     service.configure(&both).await;
     service.assert_check_plans_db_once().await;
@@ -97,23 +101,25 @@ async fn a_first_run_is_applied_unattended_only_if_its_push_has_changed_the_esta
 }
 
 #[tokio::test]
-async fn a_push_that_no_webhook_could_judge_is_planned_after_an_outage_and_names_its_pusher() {
+async fn a_push_that_no_webhook_could_judge_is_planned_and_names_its_pusher() {
     let mut service = deployed(Some("['db']")).await;
     let reads = r#"resource "terraform_data" "a" { input = try(file("../size"), "") }"#;
     service.deliver_push(&[("db/main.tf", reads)]).await;
     // The first push is not fetched yet, so its estate is not known to read this file.
     service.deliver_push(&[("size", "large")]).await;
     service.configure(&settings(Some("['db']")).replace("= false", "= true")).await;
-    assert_eq!(service.work().await.unwrap().started, ["db"]);
+    assert_eq!(service.work().await.unwrap().planned, ["db"]);
+    let size = sha(service.repository.lock().main);
     service.repository.lock().is_failing = true;
     service.start_check().await;
     service.advance(&[("README.md", "Words")]);
     assert!(service.work().await.unwrap_err().is_retryable());
     service.repository.lock().is_failing = false;
-    service.assert_check_plans_db_once().await;
+    assert!(service.check().await.started.is_empty());
     let states = service.scene.environment.run_states().await.unwrap();
     let run = service.waiting("db").await.unwrap();
     let included = service.contributions(&run).await;
+    assert_eq!(included[1].commit, Some(size));
     assert!(included[1].authors.contains("ada"), "{included:?}");
     let deployment = service.scene.environment.deployment().await.unwrap();
     let board = service.scene.board().await;

@@ -1,6 +1,7 @@
 //! An estate is unaffected only if its plans have shown that.
 
 use super::service::{NAME, Service};
+use crate::functions::is_last;
 use run_model::reference::EstateReference;
 use run_store::keys;
 use serde_json::json;
@@ -152,18 +153,18 @@ async fn every_push_starts_a_run_until_the_newest_run_has_planned() {
 
 #[tokio::test]
 async fn the_plan_of_an_earlier_run_counts_for_a_later_push_unless_its_files_have_changed_since() {
-    for (pushed, is_known) in [("README.md", true), ("people/members", false)] {
-        let service = applied(READS_NOTHING, &[]).await;
-        service.configure(&settings(true)).await;
+    for (pushed, plans) in [("README.md", 0), ("people/members", 1)] {
+        let mut service = applied(READS_NOTHING, &[]).await;
         service.deliver_push(&[(MAIN, READS_MEMBERS)]).await;
-        let run = serde_json::from_value(service.pending().pop().unwrap()["run"].take());
-        let fetched = service.fetch(run.unwrap()).await;
-        service.deliver_push(&[(pushed, "grace")]).await;
-        let later = service.pending().pop().unwrap();
-        service.dispatch(json!({"begin": later["run"]})).await.unwrap();
-        service.step(fetched).await;
-        let response = service.deliver_push(&[("docs/index.md", "Words")]).await;
-        assert_eq!(response["runs"].as_array().unwrap().is_empty(), is_known, "{pushed}");
+        let earlier = service.take_runs().await.remove(0);
+        let mut state = service.fetch(earlier).await;
+        service.push(&[(pushed, "grace")]).await;
+        while !is_last(&state) {
+            state = service.step(state).await;
+        }
+        assert_eq!(service.work().await.unwrap().planned.len(), plans, "{pushed}");
+        assert_eq!(service.shown("app").await.standing.behind, 0, "{pushed}");
+        assert!(!service.starts("docs/index.md").await, "{pushed}");
     }
 }
 
