@@ -11,14 +11,13 @@ use futures::stream::{StreamExt, TryStreamExt, iter};
 use project_settings::secrets::Secret;
 use run_control::order::{Received, ReconcileRequest, RunsRequest, Starter};
 use run_model::author::Author;
-use run_model::board::Board;
 use run_model::ids::derived_id;
 use run_model::kind::RunKind;
 use run_model::reference::Mode;
 use run_model::source::{Revision, RevisionName, RunSource};
 use run_model::state::NewRun;
 use run_model::sweep::SweepReference;
-use run_store::board::{BoardError, BoardStore};
+use run_store::board::BoardStore;
 use run_store::history::branch::Branch;
 use run_store::states::RunStateError;
 use run_store::sweep;
@@ -89,15 +88,8 @@ impl Api<'_> {
     /// # Errors
     /// If the execution cannot be started.
     pub async fn reconcile(&self, occasion: &str) -> Result<(), ApiError> {
-        let store = BoardStore::new(&self.states);
-        let board = match store.read().await {
-            Err(BoardError::NotCreated) => Board::default(),
-            board => {
-                let board = board.map_err(RunStateError::from)?;
-                store.renew().await.map_err(RunStateError::from)?;
-                board
-            }
-        };
+        let board = self.board().await?;
+        BoardStore::new(&self.states).renew().await.map_err(RunStateError::from)?;
         let is_followed =
             Branch::all(&self.deployment).iter().any(|it| it.is_followed(&self.deployment));
         if !is_followed && board.open_runs().next().is_none() && board.jobs().is_empty() {

@@ -2,6 +2,7 @@
 //! `plumb serve` uses the same code.
 
 use crate::build_quota::{RefusalInvocation, after_refusal};
+use crate::effects;
 use crate::jobs::{BeginInvocation, JobAnswer, Jobs, PlannedInvocation, Services};
 use crate::notify::{DeliveryInvocation, NotifyError, Outbox, OutboxResponse, listeners};
 use crate::order::{BoardClient, ReconcileRequest};
@@ -16,6 +17,7 @@ use crate::trial;
 use crate::window::{WindowAnswer, WindowInvocation, Windows};
 use aws_config::SdkConfig;
 use run_model::reference::{Answer, Mode, ReportInvocation, RunReference};
+use run_model::run::lifecycle::{Effect, Stop};
 use run_model::runner::StepAnswer;
 use run_model::sweep::{SweepAnswer, SweepEnd, SweepInvocation};
 use run_model::trial::is_trial;
@@ -46,6 +48,15 @@ pub enum Request {
     Reconcile(ReconcileInvocation),
     StartRuns(StartInvocation),
     Refusal(RefusalInvocation),
+    OldWait(OldWaitInvocation),
+}
+
+/// An execution from before the board is about to wait for an approval, which would never come.
+#[derive(Debug, Deserialize)]
+pub struct OldWaitInvocation {
+    run: RunReference,
+    task_token: String,
+    machine: String,
 }
 
 /// The request to give the commit of a preview its pending status.
@@ -75,10 +86,12 @@ impl Request {
                 let step = match order {
                     OrderAction::Check => "check upstream estates",
                     OrderAction::Wait => "wait for an upstream estate",
+                    OrderAction::FollowUp => "report",
                 };
                 Subject::for_run(step, run)
             }
-            Request::Report(request) => Subject::for_step("report", &request.run),
+            Request::Report(ReportInvocation { run, .. })
+            | Request::OldWait(OldWaitInvocation { run, .. }) => Subject::for_step("report", run),
             Request::Sweep(request) => {
                 Subject::for_task("report the drift scan", &request.drift.id)
             }
@@ -105,6 +118,7 @@ impl Request {
             | Request::Begin(BeginInvocation { machine, .. })
             | Request::Planned(PlannedInvocation { machine, .. })
             | Request::Window(WindowInvocation { machine, .. })
+            | Request::OldWait(OldWaitInvocation { machine, .. })
             | Request::StartRuns(StartInvocation { machine, .. })
             | Request::Reconcile(ReconcileInvocation { machine, .. }) => Some(machine),
             Request::Report(ReportInvocation { machine, .. })
@@ -236,6 +250,11 @@ impl Dispatcher<'_> {
                 let states = environment.run_states().await?;
                 let windows = Windows::new(&states, &hosts.deployment, self.executions);
                 Response::Window(windows.handle(&window).await?)
+            }
+            Request::OldWait(OldWaitInvocation { task_token, .. }) => {
+                let wake = Effect::Wake { task_token, stop: Stop::Superseded };
+                effects::perform(self.executions, Some(wake)).await?;
+                Response::Job(JobAnswer::Done)
             }
             Request::Refusal(invocation) => {
                 Response::Refusal(Box::pin(after_refusal(environment, invocation)).await?)

@@ -11,11 +11,12 @@ pub(crate) mod planned;
 mod review;
 mod signed;
 
+use crate::order::admitting::BEFORE_BOARD;
 use crate::order::previews;
 use crate::{origin, usage};
 use engine_model::saved_plan::{PlannedCommands, SavedPlan, UnverifiedPlan};
 use ownership::Ownership;
-use run_model::codes::NOT_ENABLED;
+use run_model::codes::{NOT_ENABLED, SUPERSEDED};
 use run_model::origin::OriginError;
 use run_model::reference::{Answer, Invocation, Mode, RunReference};
 use run_model::run::lifecycle::{self, Event, PlanResult};
@@ -65,7 +66,9 @@ pub async fn render(
     step(environment, Invocation { run }, async |step| match step.origin()?.mode() {
         Mode::Plan => render_preview(step, &response).await,
         Mode::Apply => Box::pin(signed::render_earlier_plan(step)).await,
-        mode @ (Mode::Deploy | Mode::Drift) => Err(OriginError::PlanOnly { mode }.into()),
+        // Only an execution from before the board asks this.
+        Mode::Deploy => step.failed(SUPERSEDED, StepOutput::default().line(BEFORE_BOARD)).await,
+        mode @ Mode::Drift => Err(OriginError::PlanOnly { mode }.into()),
     })
     .await
 }

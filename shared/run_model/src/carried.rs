@@ -84,6 +84,10 @@ impl<'a> History<'a> {
     /// The unapplied commits that a run's plan may include, oldest first.
     pub fn contributions(&self, run: &RunView<'_>) -> Vec<Contribution> {
         let mut contributions = Vec::new();
+        if !self.record.unlogged_authors.is_empty() {
+            let authors = self.record.unlogged_authors.clone();
+            contributions.push(Contribution { commit: None, authors });
+        }
         for (step, _) in self.applied_moves(run) {
             let added = if self.follower.has_authors { &step.added[..] } else { &[] };
             let (older, newest) = added.split_at(added.len().saturating_sub(MAX_COMMITS));

@@ -39,6 +39,9 @@ pub struct EstateRecord {
     pub is_destroyed: bool,
     /// The last commits that it has applied in full, oldest first.
     pub applied: Vec<AppliedCommit>,
+    /// The authors of unapplied changes from before the board, which the branch's log lacks.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub unlogged_authors: BTreeSet<String>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -199,6 +202,9 @@ impl EstateRecord {
             && is_of_head
         {
             self.files = newest.files.clone();
+        }
+        if is_of_head {
+            self.unlogged_authors.clear();
         }
         self.applied.retain(|earlier| earlier.commit != applied.commit);
         self.applied.push(applied);

@@ -11,9 +11,12 @@ use crate::{effects, usage};
 use engine_model::verdict::RejectCode;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_model::board::{self, Board, Cause, ChangedOutputs, Job, Kind, News, Task, View};
-use run_model::codes::{ABANDONED, CANCELLED, NOT_ENABLED, STOPPED, UNAVAILABLE, UNTOUCHED};
+use run_model::codes::{
+    ABANDONED, CANCELLED, NOT_ENABLED, STOPPED, SUPERSEDED, UNAVAILABLE, UNTOUCHED,
+};
 use run_model::estate_record::{AppliedCommit, EstateRecord};
 use run_model::kind::RunKind;
+use run_model::origin::Admission;
 use run_model::reference::{Answer, Outcome, ReportInvocation, RunReference};
 use run_model::run::Run;
 use run_model::run::lifecycle::{self, Event};
@@ -158,6 +161,10 @@ fn end_of_job(job: &Job, report: &ReportInvocation, run: &Run) -> Vec<News> {
         Outcome::Rejected => board::Outcome::Refused,
         _ if code == Some(UNAVAILABLE) && !has_begun => return Vec::new(),
         _ if run.status().is_final() => board::Outcome::Lost,
+        // The board has given the job to an execution of an earlier release, which cannot do it.
+        _ if code == Some(SUPERSEDED) && run.request.admission == Admission::BeforeBoard => {
+            board::Outcome::Lost
+        }
         _ => board::Outcome::Failed,
     };
     let changed = &run.progress.changed_outputs;

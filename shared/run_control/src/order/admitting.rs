@@ -25,7 +25,7 @@ const OUTDATED: &str = "Another run of this estate comes first, or is for a late
 const OFF_BRANCH: &str = "The branch does not contain this commit. Either a force push removed it, \
                           or the host lags behind its webhook; in that case a new run starts when \
                           it has caught up.";
-const BEFORE_BOARD: &str = "The deployment was upgraded after this run was requested. A new run \
+pub(crate) const BEFORE_BOARD: &str = "The deployment was upgraded after this run was requested. A new run \
                             takes its place, or you can submit it again.";
 
 /// Answers with success if the run goes on. It is then on the `board`, unless it only plans because

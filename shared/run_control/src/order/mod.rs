@@ -72,6 +72,8 @@ pub enum OrderAction {
     Check,
     /// Arrange for the run to be woken when the upstream run ends.
     Wait,
+    /// Only an execution from before the board asks this, after its report. Nothing is left to do.
+    FollowUp,
 }
 
 /// The response that the state machine branches on.
@@ -136,6 +138,7 @@ impl<'a> Coordinator<'a> {
                 }
                 return Box::pin(self.check_preview(&state)).await;
             }
+            (OrderAction::FollowUp, _) => {}
             (OrderAction::Wait, Some(token)) => self.wait(estate, run, token).await?,
             (OrderAction::Wait, None) => {
                 return Err(StepError::MissingReference { what: "task token" });

@@ -37,6 +37,7 @@ pub(super) fn note_push(board: &mut Board, news: &PushNews) -> bool {
             Some(push.map(|push| push.at).unwrap_or_default())
         }
     };
+    let may_be_old = std::mem::take(&mut branch.is_guessed);
     branch.count += 1;
     branch.declared_under = None;
     branch.pushes.push(Push {
@@ -55,6 +56,9 @@ pub(super) fn note_push(board: &mut Board, news: &PushNews) -> bool {
                 bring_settings(board, index, at);
             }
             continue;
+        }
+        if may_be_old && estate.settings.has_webhooks {
+            estate.held_until = at;
         }
         if estate.settings.has_webhooks && (known.contains(index) || estate.pin.is_none()) {
             estate.pin = None;

@@ -59,12 +59,19 @@ impl RunStates {
 
     /// The estates that have a record, including those that the deployment no longer has.
     pub async fn estates_with_records(&self) -> Result<Vec<EstateReference>, RunStateError> {
-        let prefix = keys::estate_records();
-        let estate = |key: &str| match decode(key.strip_prefix(&prefix)?.strip_suffix(".json")?)? {
+        self.estates_in(&keys::estate_records()).await
+    }
+
+    /// The estates after which the JSON records of a folder are named.
+    pub(super) async fn estates_in(
+        &self,
+        prefix: &str,
+    ) -> Result<Vec<EstateReference>, RunStateError> {
+        let estate = |key: &str| match decode(key.strip_prefix(prefix)?.strip_suffix(".json")?)? {
             Decoded::Text(name) => EstateReference::try_from(name).ok(),
             _ => None,
         };
-        let entries = self.store().list(&prefix).await?;
+        let entries = self.store().list(prefix).await?;
         Ok(entries.iter().filter_map(|entry| estate(entry.key.as_str())).collect())
     }
 }

@@ -7,6 +7,7 @@ pub mod affected;
 pub mod branch;
 mod estate_record;
 mod last_edit;
+pub mod ledgers;
 mod links;
 pub mod log;
 pub mod previews;

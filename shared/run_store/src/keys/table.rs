@@ -198,9 +198,8 @@ table! {
     }
     "runs/~ledger/branches/*" read [fetch] write [api fetch report] {
         fn branch_log(id: &str) -> Key = "~ledger/branches/logs/{id}.json";
-        /// Only the upgrade of a branch's log reads this key and the next.
+        /// Only the upgrade of a branch's log reads this key.
         fn branch_progress(id: &str) -> Key = "~ledger/branches/{id}.json";
-        fn compared_estates(id: &str) -> Key = "~ledger/branches/estates/{id}.json";
         /// The pushes to a pull request's branch.
         fn pushes(id: &str) -> Key = "~ledger/branches/pulls/{id}.json";
     }

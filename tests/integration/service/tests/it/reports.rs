@@ -14,3 +14,5 @@ mod ranges;
 mod released_holds;
 mod released_order;
 mod rig;
+mod upgraded;
+mod upgraded_runs;
