@@ -3712,6 +3712,15 @@ Resources:
       AuthorizerId: {Fn::If: [HasJwtIssuer, {Ref: JwtAuthorizer}, {Ref: AWS::NoValue}]}
       Target: {Fn::Sub: "integrations/${HttpApiIntegration}"}
 
+  RestoreBoardRoute:
+    Type: AWS::ApiGatewayV2::Route
+    Properties:
+      ApiId: {Ref: HttpApi}
+      RouteKey: "POST /board/restore"
+      AuthorizationType: {Fn::If: [HasJwtIssuer, JWT, AWS_IAM]}
+      AuthorizerId: {Fn::If: [HasJwtIssuer, {Ref: JwtAuthorizer}, {Ref: AWS::NoValue}]}
+      Target: {Fn::Sub: "integrations/${HttpApiIntegration}"}
+
   SearchRoute:
     Type: AWS::ApiGatewayV2::Route
     Properties:

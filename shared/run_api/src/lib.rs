@@ -29,6 +29,7 @@ mod repetition;
 mod resources;
 mod response_size;
 pub mod responses;
+mod restoring;
 mod retrying;
 mod rollbacks;
 mod rollouts;
@@ -238,6 +239,7 @@ impl<'a> Api<'a> {
             Route::SubmitRollback { commit } => {
                 Box::pin(Rollbacks { api: self, request }.submit(&commit)).await
             }
+            Route::RestoreBoard => Box::pin(restoring::restore(self, request)).await,
             Route::ListEstates => self.list_estates(request).await,
             Route::ShowDrift { estate } => self.show_drift(request, &estate).await,
             Route::CheckDrift { estate } => self.check_drift(request, &estate).await,

@@ -22,7 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use vcs::repository::Repositories;
 
 /// An apply or a report that has been silent for this many seconds is lost.
-const SILENT_WORK: i64 = 60 * 60;
+pub(super) const SILENT_WORK: i64 = 60 * 60;
 /// Any other job may be queued for Lambda's quota or for a build, which can take 44 hours.
 const SILENT_QUEUE: i64 = 48 * 60 * 60;
 

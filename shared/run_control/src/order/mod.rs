@@ -14,6 +14,7 @@ mod plan_command;
 pub(crate) mod previews;
 mod pushes;
 mod repair;
+mod restoring;
 mod settings;
 mod starting;
 
@@ -24,6 +25,7 @@ pub(crate) use graph::declarations;
 pub use graph::{Dependencies, Dependency, Graph};
 pub use plan_command::{PlanCommand, PlanComment};
 pub use previews::enlist;
+pub use restoring::{RestoreError, restore_board};
 pub use starting::{MAX_UNCOMPARED_RUNS, Received, RunsRequest, StartInvocation, Starter};
 
 use crate::effects;

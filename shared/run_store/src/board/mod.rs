@@ -90,6 +90,11 @@ impl<'a> BoardStore<'a> {
     /// Replaces whatever is stored by an earlier version of the record, in which it notes
     /// [`News::Restored`]. The next submission gets all its jobs to start.
     pub async fn restore(self, earlier: &[u8]) -> Result<Board, BoardError> {
-        upkeep::restore(self.states, earlier).await
+        self.restore_from(upkeep::earlier_version(earlier)?).await
+    }
+
+    /// Like [`Self::restore`], with a board that was rebuilt from other records.
+    pub async fn restore_from(self, rebuilt: Board) -> Result<Board, BoardError> {
+        upkeep::restore(self.states, rebuilt).await
     }
 }

@@ -52,10 +52,17 @@ pub(super) async fn renew(states: &RunStates) -> Result<(), BoardError> {
     Ok(())
 }
 
-pub(super) async fn restore(states: &RunStates, earlier: &[u8]) -> Result<Board, BoardError> {
+pub(super) fn earlier_version(body: &[u8]) -> Result<Board, BoardError> {
     let refused = |error: FormatError| BoardError::NotRestorable { problem: error.to_string() };
-    let mut board = Unpacked::new(earlier).and_then(|record| record.board()).map_err(refused)?;
+    Unpacked::new(body).and_then(|record| record.board()).map_err(refused)
+}
+
+pub(super) async fn restore(states: &RunStates, mut board: Board) -> Result<Board, BoardError> {
     let microseconds = states.clock().now().as_microsecond().unsigned_abs();
+    if u64::from(board.clock()) >= microseconds {
+        // Such a board would ignore the news, and keep its approvals.
+        return Err(BoardError::NotRestorable { problem: "it is from the future".to_owned() });
+    }
     board.decide([&News::Restored { microseconds }]);
     let present = states.store().get(&keys::board()?).await?;
     let version = present.map(|record| record.version).unwrap_or_default();
