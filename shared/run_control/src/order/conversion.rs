@@ -95,7 +95,7 @@ async fn admit_if_applying(
     run: &Run,
 ) -> Result<Option<OldApply>, RunStateError> {
     let plan = run.request.plan.as_ref().or(run.progress.plan.as_ref());
-    let Some(plan) = plan.filter(|_| run.status() == Status::Applying) else { return Ok(None) };
+    let (Some(plan), Status::Applying) = (plan, run.status()) else { return Ok(None) };
     if run.origin().is_some_and(|origin| origin.admission == Admission::BeforeBoard) {
         let admission = Admission::Plan(plan.plan_digest.clone());
         let admit = |origin: &mut Origin| origin.admission = admission.clone();

@@ -57,12 +57,14 @@ pub(super) fn note_push(board: &mut Board, news: &PushNews) -> bool {
             }
             continue;
         }
-        if may_be_old && estate.settings.has_webhooks {
-            estate.held_until = at;
-        }
         if estate.settings.has_webhooks && (known.contains(index) || estate.pin.is_none()) {
             estate.pin = None;
             estate.retarget(at, Cause::Push);
+            if may_be_old {
+                // A plan could rule out the push, but not this.
+                estate.follows.insert(at, Followed { since: at, run: None });
+                estate.held_until = at;
+            }
             if kept.is_some() {
                 supersede(board, index, Run::is_pending_full);
             }

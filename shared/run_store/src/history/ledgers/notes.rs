@@ -127,7 +127,9 @@ impl LedgerNotes {
         }
 
         for Commit { commit, run, state } in ledger.commits.into_iter().chain(ledger.applied) {
-            if let Some(run) = run.filter(|_| state.as_deref() != Some("tried")) {
+            if let Some(run) = run
+                && state.as_deref() != Some("tried")
+            {
                 notes.record.add_applied(AppliedCommit { commit, run, title: None }, false);
             }
         }

@@ -2,7 +2,7 @@
 //! renamed to `network`, and their commits to one repeated digit. The head of the branch is `b` for
 //! 5fbe3a42, and `d` for a992cdf4.
 
-use super::upgraded::Upgraded;
+use super::upgraded::{Upgraded, estate};
 use run_model::board::View;
 use run_model::status::Status;
 use run_store::approval;
@@ -67,7 +67,9 @@ async fn ledgers_of_format_2_keep_their_holds_commits_and_authors() {
         // A push ends a rollback that has changed nothing yet.
         let mut authors = Vec::new();
         if story != "waiting_rollback" {
-            assert_eq!(upgraded.push("network", 'd', 'e').await, [], "{story}");
+            // `service` has never had a run, so any push gives it one.
+            let admitted = upgraded.push("network", 'd', 'e').await;
+            assert!(admitted.iter().all(|run| run.estate == estate("service")), "{story}");
             let run = upgraded.open_run("network").await.unwrap();
             let scene = &upgraded.rig.scene;
             let states = scene.environment.run_states().await.unwrap();

@@ -27,7 +27,7 @@ const STORIES: &[[&str; 3]] = &[
     ["rolled_back_in_staging", "at a: rolled_back", "at a: earlier"],
     ["rolled_back", "at d: not held", "at a: rolled_back"],
     ["destroyed", "at d: not held", "at -: destroyed"],
-    ["force_pushed", "at d: not held", "at b: force_pushed"],
+    ["force_pushed", "at a: not held", "at b: force_pushed"],
 ];
 
 async fn upgraded(story: &str) -> Upgraded {

@@ -2,6 +2,7 @@
 
 use super::upgraded::Upgraded;
 use crate::steps::success;
+use run_control::render::{RenderInvocation, render};
 use run_model::origin::Admission;
 use run_model::reference::{Outcome, RunReference};
 use run_model::run::lifecycle::Event;
@@ -67,7 +68,10 @@ async fn any_other_execution_ends_and_its_run_gets_a_held_successor() {
                 upgraded.dispatch(json!({"order": "wait", "run": run, "task_token": "t"})).await;
                 upgraded.dispatch(json!({"order": "check", "run": run})).await
             }
-            "Render" => upgraded.dispatch(json!({"render": run, "response": {}})).await,
+            "Render" => {
+                let invocation = RenderInvocation { run: run.clone(), response: json!({}) };
+                json!(render(&scene.environment, invocation).await.unwrap())
+            }
             "WaitForApproval" => {
                 let request = json!({"run": run, "outcome": "waiting", "task_token": "t"});
                 assert_eq!(upgraded.dispatch(request).await["answer"], "done");
