@@ -111,7 +111,7 @@ impl<'a> BoardClient<'a> {
         estate: Option<&EstateReference>,
     ) -> Result<Board, OrderError> {
         let board = self.submit(&[]).await?;
-        match Box::pin(settings::news(self, &board, estate)).await? {
+        match Box::pin(settings::news(self.environment, self.deployment, &board, estate)).await? {
             Some(news) => self.submit(&[news]).await,
             None => Ok(board),
         }

@@ -1,14 +1,13 @@
 //! Tells the board about changes of `deployment.toml`.
 
 use super::PARALLELISM;
-use super::client::{BoardClient, OrderError};
 use futures::stream::{StreamExt, iter};
 use run_model::board::{Board, EstateSettings, News, Settings, View};
 use run_model::deployment::Deployment;
 use run_model::ids::derived_id;
 use run_model::reference::EstateReference;
 use run_model::trial::is_trial;
-use run_step::environment::function::FunctionEnvironment;
+use run_step::environment::function::{FunctionEnvironment, FunctionEnvironmentError};
 use run_step::error::StepError;
 use run_store::history::branch::Branch;
 use run_store::keys;
@@ -21,16 +20,16 @@ const VERSIONS_PER_MILLISECOND: u64 = 1_000;
 
 /// `None` if the board has the present settings.
 pub(super) async fn news(
-    client: &BoardClient<'_>,
+    environment: &FunctionEnvironment,
+    deployment: &Deployment,
     board: &Board,
     own: Option<&EstateReference>,
-) -> Result<Option<News>, OrderError> {
-    let environment = client.environment;
+) -> Result<Option<News>, FunctionEnvironmentError> {
     let is_noted = |estates: &BTreeMap<EstateReference, EstateSettings>| {
         board.settings().count() == estates.len()
             && estates.iter().all(|(name, new)| board.settings_of(name) == Some(new))
     };
-    if is_noted(&estates(environment, client.deployment, board, own).await) {
+    if is_noted(&estates(environment, deployment, board, own).await) {
         return Ok(None);
     }
     // The settings of this invocation may be older than those on the board.
