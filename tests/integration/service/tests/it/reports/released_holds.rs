@@ -41,7 +41,8 @@ async fn upgraded(fixture: &str, story: &str, head: char) -> Upgraded {
 #[tokio::test]
 async fn each_hold_of_format_1_makes_the_next_push_wait_and_say_why() {
     for (story, reason) in [
-        ("stopped", "rejected or cancelled, or was stopped"),
+        // The estate lacks no push that could carry this reason.
+        ("stopped", "the deployment was upgraded"),
         ("rolled_back", "was rolled back"),
         ("destroyed", "was destroyed"),
         // A person has rejected these two.
