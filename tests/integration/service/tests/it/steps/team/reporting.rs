@@ -92,7 +92,7 @@ fn a_superseded_commit_turns_green() {
 }
 
 #[test]
-fn a_rejected_or_reverted_commit_stays_red() {
+fn a_rejected_commit_stays_red_and_a_reverted_one_turns_green() {
     with_both_statuses(Stages::default(), |team| {
         let rejected = team.change("ada", &[GUARDED], 3);
         team.reject_only();
@@ -100,7 +100,7 @@ fn a_rejected_or_reverted_commit_stays_red() {
         team.approve_only();
         let reverted = team.change("ada", &[GUARDED], 4);
         team.change("ada", &[GUARDED], 3);
-        assert!(!team.is_green(rejected, GUARDED) && !team.is_green(reverted, GUARDED));
+        assert!(!team.is_green(rejected, GUARDED) && team.is_green(reverted, GUARDED));
     });
 }
 

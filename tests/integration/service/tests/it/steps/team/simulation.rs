@@ -10,7 +10,6 @@ mod readers;
 
 use super::files::{InputLocation, Layout};
 use super::git::{Commit, ESTATES, GUARDED, OPEN, REVIEWED};
-use super::machine::Stage;
 use super::{Faults, STACK, Setup, Stages, Team};
 use run_model::deployment::HostKind;
 use std::collections::{BTreeMap, BTreeSet};
@@ -51,9 +50,9 @@ const REQUIRED: &[&str] = &[
     "applies of what an earlier stage has never had",
     "applies of what an earlier stage has rolled back",
     "approvals in comments",
-    "behind: blocked",
     "behind: broken",
     "behind: rolled back",
+    "behind: waits for a stuck estate",
     "cancellations",
     "commits that a later run has applied",
     "destroys",
@@ -154,11 +153,13 @@ impl Team {
     }
 
     fn check_quiet(&mut self) {
-        for run in [self.waiting(), self.machine.at(&Stage::WaitingForRun)].concat() {
+        for run in [self.waiting(), self.queued()].concat() {
             assert!(self.is_deployed(&run), "a run of a removed estate still waits: {}", run.run);
         }
         for run in self.waiting() {
-            self.oracle.check_waiting(&self.describe(&run));
+            let run = self.describe(&run);
+            self.oracle.presenting(&run);
+            self.oracle.check_waiting(&run);
         }
         for estate in 0..ESTATES.len() {
             self.check_converged(estate);

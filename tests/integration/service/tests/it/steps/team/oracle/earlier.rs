@@ -227,9 +227,8 @@ impl Oracle {
                 if !holds {
                     continue;
                 }
-                let is_requested = run.is_requested && history.started > known;
                 assert!(
-                    is_approved || (is_requested && !is_in_stage),
+                    is_approved,
                     "a run is applied without a person after a setback in {name}: {setback:?}, \
                      {run:?}"
                 );
@@ -278,7 +277,7 @@ impl Oracle {
         self.count("overrides");
     }
 
-    /// Whether a person has submitted a run, and an earlier stage may lack one of its pushes.
+    /// Whether a person has submitted a run, and an estate before it may lack one of its pushes.
     pub(in super::super) fn may_need_override(&self, run: &Run) -> bool {
         let git = &self.host.lock().git;
         let unapplied_pushes = |estate: usize, end: usize| -> BTreeSet<usize> {
@@ -296,7 +295,12 @@ impl Oracle {
                 || self.estates[estate].knowledge.applied == 0
                 || !unapplied_pushes(estate, git.head).is_disjoint(&pushes)
         };
-        run.is_requested && self.setup.earlier(run.estate).into_iter().any(may_lack)
+        let earlier = self.setup.earlier(run.estate);
+        let is_before = |other: &usize| {
+            let mut followers = earlier.iter().chain([&run.estate]);
+            earlier.contains(other) || followers.any(|estate| depends_on(git, *estate, *other))
+        };
+        run.is_requested && (0..ESTATES.len()).filter(is_before).any(may_lack)
     }
 
     pub(in super::super) fn refused_without_override(&self, run: &Run) {

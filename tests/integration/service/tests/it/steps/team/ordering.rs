@@ -1,11 +1,10 @@
-//! The rules that order estates: wait, block, hold and follow outputs.
+//! The rules that order estates: wait, hold and follow outputs.
 
 use super::git::{BROKEN, ESTATES, GUARDED, OPEN, REVIEWED, sha};
-use super::machine::{Next, Stage};
+use super::machine::Stage;
 use super::rollouts::{self, TWO_STAGES};
-use super::{APPROVER, MERGER, PLANNER, Stages, Team, holds, process};
-use run_model::reference::{EstateReference, RunReference};
-use run_model::status::Status;
+use super::{APPROVER, MERGER, PLANNER, Stages, Team, holds};
+use run_model::reference::RunReference;
 use serde_json::{Value, json};
 
 // The words by which a held run names its causes.
@@ -33,15 +32,21 @@ impl Team {
         self.get("/runs", estate)["runs"][0].clone()
     }
 
-    pub(super) fn check_blocked(&self, estate: usize) {
-        let run = self.newest_run(estate);
-        assert_eq!(run["code"], "blocked", "{run}");
+    /// Checks that a run of the estate waits for another run or estate, and for no person.
+    pub(super) fn check_waits(&self, estate: usize) {
+        let list = self.get("/runs", estate);
+        let is_queued = |run: &Value| {
+            matches!(run["status"].as_str(), Some("fetched" | "planned"))
+                && !run["waiting_for"].is_null()
+        };
+        assert!(list["runs"].as_array().unwrap().iter().any(is_queued), "{list}");
     }
 
     /// Checks that the estate's waiting run names these causes and needs no override.
     pub(super) fn check_held(&self, estate: usize, causes: &[&str]) -> RunReference {
-        let newest = self.newest_run(estate);
-        assert_eq!(newest["status"], "waiting_for_approval", "{newest}");
+        let list = self.get("/runs", estate);
+        let mut runs = list["runs"].as_array().unwrap().iter();
+        assert!(runs.any(|run| run["status"] == "waiting_for_approval"), "{list}");
         let run = self.waiting_of(estate);
         let text = self.text(&run);
         for cause in causes {
@@ -79,25 +84,16 @@ impl Team {
         self.upload_settings();
         self.check_branch();
     }
-
-    /// Whether the ledger of `guarded` lists a setback.
-    fn has_setbacks(&self) -> bool {
-        let estate: EstateReference = serde_json::from_value(json!(ESTATES[GUARDED])).unwrap();
-        let ledger = process::run(async {
-            self.scene.environment.run_states().await.unwrap().stored_ledger(&estate).await
-        });
-        !json!(ledger.unwrap())["setbacks"].is_null()
-    }
 }
 
 #[test]
-fn no_push_lifts_a_block() {
+fn no_push_ends_the_wait_for_a_failed_estate() {
     holds::scenario(|team| {
         team.break_guarded(3);
         for tree in [team.tree(), team.with(OPEN, 0, 4), team.with(OPEN, 1, 5)] {
             team.push_own("bob", tree);
             team.check_branch();
-            team.check_blocked(OPEN);
+            team.check_waits(OPEN);
         }
         // A failure in the same stage costs no approval after its fix.
         team.change_upstream(3);
@@ -106,24 +102,24 @@ fn no_push_lifts_a_block() {
 }
 
 #[test]
-fn a_failed_submit_lifts_no_block() {
+fn a_failed_submit_ends_no_wait() {
     holds::scenario(|team| {
         team.break_guarded(3);
         team.submit_head(GUARDED);
-        team.check_blocked(OPEN);
+        team.check_waits(OPEN);
         team.push_own("ada", team.with(OPEN, 1, BROKEN));
         team.submit_head(OPEN);
         let submitted = team.newest_run(OPEN);
-        assert!(submitted["status"] == "failed" && submitted["code"] != "blocked", "{submitted}");
+        assert!(submitted["status"] == "failed", "{submitted}");
         team.push_own("ada", team.with(OPEN, 1, 4));
-        team.check_blocked(OPEN);
+        team.check_waits(OPEN);
         team.change_upstream(3);
         team.check_continued();
     });
 }
 
 #[test]
-fn a_submit_goes_past_a_block() {
+fn a_submit_goes_past_an_idle_upstream_estate() {
     holds::scenario(|team| {
         team.break_guarded(3);
         team.submit_head(OPEN);
@@ -141,7 +137,7 @@ fn a_setback_of_staging_alone_costs_no_approval() {
         // Until an estate has a complete plan again, any push may concern it.
         team.change("ada", &[GUARDED], BROKEN);
         team.change("bob", &[OPEN], 4);
-        team.check_blocked(OPEN);
+        team.check_waits(OPEN);
         team.change_upstream(4);
         team.check_continued();
     });
@@ -152,7 +148,7 @@ fn a_retry_removes_its_cause() {
     holds::scenario(|team| {
         team.change("ada", &[GUARDED, OPEN], 3);
         let rejected = team.reject_only();
-        team.check_blocked(OPEN);
+        team.check_waits(OPEN);
         team.retry(&rejected, MERGER);
         team.work();
         team.approve_only();
@@ -177,7 +173,7 @@ fn a_hold_names_all_its_causes() {
 }
 
 #[test]
-fn a_request_ends_a_hold_from_upstream() {
+fn a_request_ends_no_hold_from_upstream() {
     holds::scenario(|team| {
         // The push reaches `open` only through an output.
         team.change("ada", &[GUARDED], 3);
@@ -186,6 +182,7 @@ fn a_request_ends_a_hold_from_upstream() {
         team.approve_only();
         team.check_held(OPEN, &[DECLINED_UPSTREAM]);
         team.submit_head(OPEN);
+        team.approve_held(OPEN, &[DECLINED_UPSTREAM]);
         assert_eq!(team.newest_run(OPEN)["status"], "applied");
         team.check_continued();
     });
@@ -255,8 +252,8 @@ fn changed_outputs_replan_a_waiting_rollback() {
         team.work();
         let first = team.only_waiting();
         team.change_upstream(4);
-        assert_eq!(team.state(&first).status(), Status::Superseded);
         let second = team.only_waiting();
+        assert!(second.run == first.run && !team.approve(&first, APPROVER));
         assert_eq!(team.describe(&second).commit, good);
         assert!(team.text(&second).contains("terraform_data.note"), "{}", team.text(&second));
         assert!(!team.approve(&second, PLANNER));
@@ -273,9 +270,9 @@ fn outputs_keep_a_reader_rolled_back() {
         team.roll_back(OPEN, good);
         for input in [4, 5] {
             team.change_upstream(input);
-            assert_eq!(team.describe(&team.only_waiting()).commit, good);
-            team.approve_held(OPEN, &["It was rolled back"]);
-            assert_eq!(team.newest_run(OPEN)["status"], "applied");
+            let run = team.newest_run(OPEN);
+            assert!(run["status"] == "applied" && run["commit"]["sha"] == sha(good), "{run}");
+            assert_eq!(run["cause"]["reason"], "outputs_changed");
             assert_eq!((team.waiting(), team.inputs(OPEN)), (vec![], [2, 2]));
         }
         team.change("ada", &[OPEN], 6);
@@ -285,27 +282,41 @@ fn outputs_keep_a_reader_rolled_back() {
 }
 
 #[test]
-fn a_frozen_estate_is_skipped_then_held() {
+fn a_frozen_estate_makes_the_next_stage_wait_and_is_then_held() {
     rollouts::scenario(Stages { estates: &[&[OPEN], &[GUARDED]], own_approval: false }, |team| {
         team.freeze(OPEN);
         team.change("ada", &[GUARDED, OPEN], 3);
+        team.check_waits(GUARDED);
+        assert_eq!((team.waiting(), team.first_inputs()), (vec![], [2, 2, 2]));
+        team.thaw(OPEN);
+        team.approve_held(OPEN, &["was read_only"]);
         assert!(!team.text(&team.only_waiting()).contains("on hold"));
         team.approve_only();
-        assert_eq!(team.first_inputs(), [3, 2, 2]);
-        team.thaw(OPEN);
-        team.approve_held(OPEN, &["It was read_only"]);
-        team.check_continued();
+        assert_eq!(team.first_inputs(), [3, 2, 3]);
     });
 }
 
 #[test]
-fn a_frozen_blocker_leaves_a_held_run() {
+fn an_override_goes_past_a_frozen_stage() {
+    rollouts::scenario(Stages { estates: &[&[OPEN], &[GUARDED]], own_approval: false }, |team| {
+        team.freeze(OPEN);
+        team.change("ada", &[GUARDED, OPEN], 3);
+        team.submit_head(GUARDED);
+        let run = team.only_waiting();
+        assert!(team.text(&run).contains("open (stage s0) has not applied"), "{}", team.text(&run));
+        assert!(team.approve_overriding(&run, APPROVER));
+        team.work();
+        assert_eq!(team.first_inputs(), [3, 2, 2]);
+    });
+}
+
+#[test]
+fn freezing_a_failed_estate_does_not_release_its_reader() {
     holds::scenario(|team| {
         team.break_guarded(3);
-        team.check_blocked(OPEN);
-        team.oracle.allow_hold(OPEN);
         team.freeze(GUARDED);
-        team.approve_held(OPEN, &["It was blocked by guarded"]);
+        team.check_waits(OPEN);
+        team.submit_head(OPEN);
         team.check_continued();
     });
 }
@@ -317,13 +328,13 @@ fn a_check_finishes_a_lost_follow_up() {
         team.change("ada", &[GUARDED], 3);
         let run = team.only_waiting();
         assert!(team.approve(&run, APPROVER));
-        while team.machine.at(&Stage::FollowUp).is_empty() {
+        while !team.machine.is_at(&run, &Stage::Reported) {
             assert!(team.step());
         }
-        team.machine.set(run.run.as_str(), Next::Nothing);
+        let [lost] = team.machine.at(&Stage::Begin).try_into().unwrap();
+        team.machine.forget(lost.execution());
         team.work();
-        assert_eq!(team.newest_run(OPEN), before);
-        team.clock.advance(60 * 60);
+        assert_eq!(team.newest_run(OPEN)["status"], "requested");
         team.check_branch();
         let after = team.newest_run(OPEN);
         assert!(after["run"] != before["run"] && after["status"] == "applied", "{after}");
@@ -341,9 +352,6 @@ fn a_setback_lasts_until_every_estate_has_the_push() {
         // The plan of a new push looks for its causes anew.
         team.push_own("bob", team.with(OPEN, 1, 5));
         team.approve_held(OPEN, &[DECLINED]);
-        assert!(team.has_setbacks());
-        team.check_branch();
-        assert!(!team.has_setbacks());
         team.change("bob", &[OPEN], 6);
         team.check_continued();
     });

@@ -1,18 +1,11 @@
 //! An upstream estate applies another commit than the one that a downstream estate waits for.
 
 use super::files::{InputLocation, Layout};
-use super::four_rules::{DECLINED_UPSTREAM, ROLLED_BACK_UPSTREAM};
+use super::ordering::{DECLINED_UPSTREAM, ROLLED_BACK_UPSTREAM};
 use super::git::{Commit, GUARDED, OPEN, REVIEWED, sha};
 use super::holds::scenario;
 use super::{APPROVER, HostKind, PLANNER, STACK, Setup, Stages, Team};
 use serde_json::json;
-
-#[derive(Clone, Copy, Debug, PartialEq)]
-enum Decision {
-    RejectBefore,
-    RejectAfter,
-    ApproveAfter,
-}
 
 fn apply_upstream(team: &mut Team, commit: usize) {
     let before = team.waiting();
@@ -25,40 +18,28 @@ fn apply_upstream(team: &mut Team, commit: usize) {
     team.clock.advance(60);
 }
 
-/// Applies a change of the resource `undone`. The head then changes the resource `changed` of both
+/// Applies a change of the resource `undone`. The head then changes the resource 1 of both
 /// estates, and `guarded` is rolled back. `open` reads the output of resource 0.
-fn check(undone: usize, changed: usize, decision: Decision) {
+fn check(undone: usize, is_rejected: bool) {
     scenario(|team| {
         let good = team.head();
         team.push_own("ada", team.with(GUARDED, undone, 3));
         team.approve_only();
-        let mut tree = team.with(GUARDED, changed, 4);
-        tree[OPEN][changed] = 4;
+        let mut tree = team.with(GUARDED, 1, 4);
+        tree[OPEN][1] = 4;
         team.push_own("ada", tree);
         let head = team.only_waiting();
         team.push_own("bob", tree);
-        if decision == Decision::RejectBefore {
+        if is_rejected {
             assert!(team.reject(&head, APPROVER));
             team.work();
         }
         apply_upstream(team, good);
-        match decision {
-            Decision::RejectBefore => {}
-            Decision::RejectAfter => assert!(team.reject(&head, APPROVER)),
-            Decision::ApproveAfter => assert!(team.approve(&head, APPROVER)),
-        }
-        team.work();
-        let story = format!("{undone}, {changed}, {decision:?}");
+        let story = format!("{undone}, {is_rejected}");
+        team.check_waits(OPEN);
         assert_eq!(team.inputs(OPEN), [2, 2], "{story}");
-        if team.waiting().is_empty() {
-            apply_upstream(team, team.head());
-        } else {
-            team.approve_only();
-        }
-        // The push that was rolled back concerns `open` only if it has changed that output.
-        if undone == 0 {
-            team.approve_held(OPEN, &[ROLLED_BACK_UPSTREAM]);
-        }
+        apply_upstream(team, team.head());
+        team.approve_held(OPEN, &[ROLLED_BACK_UPSTREAM]);
         assert_eq!(
             [GUARDED, OPEN].map(|estate| team.inputs(estate)),
             [tree[GUARDED], tree[OPEN]],
@@ -68,23 +49,16 @@ fn check(undone: usize, changed: usize, decision: Decision) {
 }
 
 #[test]
-fn a_blocked_commit_stays_blocked_until_it_is_applied_upstream() {
+fn a_rejected_commit_waits_until_it_is_applied_upstream() {
     for undone in 0..2 {
-        check(undone, 1, Decision::RejectBefore);
+        check(undone, true);
     }
 }
 
 #[test]
-fn a_rejection_after_the_rollback_blocks_the_commit_downstream() {
+fn a_commit_that_a_rollback_has_left_out_waits_until_it_is_applied_upstream() {
     for undone in 0..2 {
-        check(undone, 1, Decision::RejectAfter);
-    }
-}
-
-#[test]
-fn a_plan_that_the_rollback_has_made_stale_blocks_the_commit_downstream() {
-    for resource in 0..2 {
-        check(resource, resource, Decision::ApproveAfter);
+        check(undone, false);
     }
 }
 
@@ -99,17 +73,18 @@ fn reject_change(team: &mut Team, estates: &[usize], input: u64) -> usize {
 #[test]
 fn an_estate_without_a_plan_also_waits_for_later_pushes_to_its_upstream_estate() {
     scenario(|team| {
-        let blocked = reject_change(team, &[GUARDED, OPEN], 3);
+        let first = reject_change(team, &[GUARDED, OPEN], 3);
         reject_change(team, &[GUARDED], 4);
-        apply_upstream(team, blocked);
+        apply_upstream(team, first);
         assert_eq!(team.inputs(OPEN), [2, 2]);
         team.change("ada", &[GUARDED], 3);
+        team.approve_held(OPEN, &[DECLINED_UPSTREAM]);
         assert_eq!(team.inputs(OPEN), [3, 2]);
     });
 }
 
 #[test]
-fn a_run_of_an_older_commit_turns_a_block_into_a_hold() {
+fn a_run_of_an_older_commit_turns_a_wait_into_a_hold() {
     scenario(|team| {
         let good = team.head();
         let mut tree = team.with(GUARDED, 1, 4);
@@ -182,7 +157,7 @@ fn check_two_upstream_estates(host: HostKind, order: &[usize]) {
 }
 
 #[test]
-fn a_block_ends_once_both_upstream_estates_succeed() {
+fn a_wait_ends_once_both_upstream_estates_succeed() {
     // GitLab's webhooks start a run for every estate.
     for (host, a, b) in
         [(HostKind::GitLab, GUARDED, REVIEWED), (HostKind::GitHub, REVIEWED, GUARDED)]
@@ -215,6 +190,10 @@ fn the_state_of_an_upstream_estate_counts_and_not_its_last_run_of_the_commit() {
             team.clock.advance(60);
             team.push_own("ada", team.with(REVIEWED, 1, 4));
             team.approve_only();
+            if is_rolled_back {
+                team.check_waits(OPEN);
+                apply_upstream(team, team.head());
+            }
             let run = team.check_held(OPEN, &["In reviewed, upstream, a person rejected"]);
             assert_eq!(team.text(&run).contains("In guarded, upstream"), is_rolled_back);
             team.approve_only();
@@ -249,7 +228,7 @@ fn a_change_of_a_file_that_no_plan_has_read_yet_waits_for_its_upstream_estate() 
 }
 
 #[test]
-fn without_paths_no_push_lifts_a_block() {
+fn without_paths_no_push_ends_a_wait() {
     scenario(|team| {
         let settings = team.oracle.setup.settings(team.names);
         team.upload(&settings.replace("paths = ['open']", ""));
@@ -257,7 +236,7 @@ fn without_paths_no_push_lifts_a_block() {
         reject_change(team, &[GUARDED, OPEN], 4);
         for estate in [REVIEWED, OPEN] {
             team.push_own("bob", team.with(estate, 1, 5));
-            team.check_blocked(OPEN);
+            team.check_waits(OPEN);
         }
         team.push_own("ada", team.with(GUARDED, 1, 6));
         assert!(team.approve(&team.waiting_of(GUARDED), APPROVER));
