@@ -174,10 +174,12 @@ fn end_of_job(job: &Job, report: &ReportInvocation, run: &Run) -> Vec<News> {
         if is_silent { ChangedOutputs::Unknown } else { ChangedOutputs::Named(changed.clone()) };
     // The apply may have read a state that the plan had left to it.
     let dependencies = plan_facts::dependencies(run, false);
-    vec![
-        News::Learned { job: job.id.clone(), dependencies, concerns: Vec::new() },
-        News::Ended { job: job.id.clone(), outcome, outputs, continues: true },
-    ]
+    let mut news = vec![News::Learned { job: job.id.clone(), dependencies, concerns: Vec::new() }];
+    if outcome == board::Outcome::Succeeded && run.request.stopped_by.is_some() {
+        news.push(News::StoppedLate { job: job.id.clone() });
+    }
+    news.push(News::Ended { job: job.id.clone(), outcome, outputs, continues: true });
+    news
 }
 
 /// How a run is reported that the board has ended.

@@ -1,6 +1,6 @@
 //! One decision: notes news, and then does what is next until nothing is.
 
-use super::ending::{admit, end};
+use super::ending::{admit, end, note_late_stop};
 use super::estate_set::EstateIndex;
 use super::facts::{Board, Phase, Run, RunIndex};
 use super::holds::Rules;
@@ -101,6 +101,11 @@ impl Decision<'_> {
             }
             News::Declined { estate, run } => self.end_unapplied(estate, run, Outcome::Declined),
             News::Expired { estate, run } => self.end_unapplied(estate, run, Outcome::Refused),
+            News::StoppedLate { job } => {
+                if let Some(at) = board.find_run(&job.estate, &job.run) {
+                    note_late_stop(board, at);
+                }
+            }
             News::Ended { job, outcome, outputs, continues } => {
                 // Only the board decides that a plan has left nothing to do.
                 let may_end = |run: &Run| run.is_applying() || *outcome != Outcome::Succeeded;

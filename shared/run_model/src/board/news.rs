@@ -69,6 +69,11 @@ pub enum News {
         estate: EstateReference,
         run: RunId,
     },
+    /// A person has stopped an apply too late to keep it from succeeding. That still holds its
+    /// changes in the estates after it.
+    StoppedLate {
+        job: JobId,
+    },
     /// A job has ended its run.
     Ended {
         job: JobId,
