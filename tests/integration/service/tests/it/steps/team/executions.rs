@@ -126,7 +126,8 @@ impl Service {
             }
             Next::Run(run, stage) => {
                 let (run, stage) = self.run_step(*run, stage)?;
-                if matches!(stage, Stage::AwaitsApproval | Stage::Left | Stage::Plan | Stage::Apply) {
+                if matches!(stage, Stage::AwaitsApproval | Stage::Left | Stage::Plan | Stage::Apply)
+                {
                     self.log_event(format!("{name} of {} comes to {stage:?}", run.estate.0));
                 }
                 Next::Run(Box::new(run), stage)
@@ -204,7 +205,8 @@ impl Service {
         let name = run.run.to_string();
         let next = match stage {
             Stage::Begin => {
-                let response = self.dispatch("begin", &name, json!({"begin": run, "machine": ""}))?;
+                let response =
+                    self.dispatch("begin", &name, json!({"begin": run, "machine": ""}))?;
                 return Ok(after_job(run, response));
             }
             Stage::Planned(response) => {
@@ -286,7 +288,9 @@ impl Service {
     fn after(&self, run: &RunReference, stage: &Stage, answer: &Answer) -> (RunReference, Stage) {
         let next = match (stage, answer) {
             (Stage::Fetch, Answer::Success { run }) => planning_stage(run),
-            (Stage::Fetch, Answer::Continue { .. }) => Stage::Planned(json!({"answer": "continue"})),
+            (Stage::Fetch, Answer::Continue { .. }) => {
+                Stage::Planned(json!({"answer": "continue"}))
+            }
             (Stage::Plan, _) if run.mode != Mode::Drift => Stage::Planned(json!(answer)),
             (Stage::Render(_), Answer::Continue { .. }) => Stage::Check,
             (Stage::Apply, Answer::Continue { .. }) => Stage::Apply,

@@ -1,8 +1,8 @@
 //! A hold by an earlier estate lasts as long as its cause, whatever else changes.
 
-use super::ordering::{DECLINED, DECLINED_UPSTREAM, FAILED, ROLLED_BACK, SUPERSEDED};
 use super::git::{GUARDED, OPEN, REVIEWED, sha};
 use super::holds::{self, with_reader};
+use super::ordering::{DECLINED, DECLINED_UPSTREAM, FAILED, ROLLED_BACK, SUPERSEDED};
 use super::rollouts::{self, TWO_STAGES};
 use super::{APPROVER, MERGER, PLANNER, Stages};
 use serde_json::json;

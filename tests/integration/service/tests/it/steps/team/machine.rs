@@ -51,7 +51,10 @@ pub(super) enum Stage {
 
 impl Stage {
     fn is_ready(&self) -> bool {
-        !matches!(self, Stage::WaitingForRun | Stage::AwaitsApproval | Stage::Left | Stage::Reported)
+        !matches!(
+            self,
+            Stage::WaitingForRun | Stage::AwaitsApproval | Stage::Left | Stage::Reported
+        )
     }
 }
 

@@ -38,12 +38,8 @@ fn push(team: &mut Team, changed: &[usize], input: u64, stalled: &str) -> RunRef
 }
 
 fn stall(team: &Team, stalled: &str, stage: &Stage) -> RunReference {
-    let run = team
-        .machine
-        .at(stage)
-        .into_iter()
-        .find(|run| run.estate.0.as_str() == stalled)
-        .unwrap();
+    let run =
+        team.machine.at(stage).into_iter().find(|run| run.estate.0.as_str() == stalled).unwrap();
     team.machine.set(run.execution(), Next::Nothing);
     run
 }

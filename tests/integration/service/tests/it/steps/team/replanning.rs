@@ -92,7 +92,6 @@ fn final_status(team: &mut Team, run: &str) -> Value {
     team.get(&format!("/runs/{run}"), GUARDED)["status"].clone()
 }
 
-
 fn replace(team: &mut Team, commit: usize, name: &str) -> RunReference {
     let before = team.waiting();
     let replace = [format!("terraform_data.{name}")];

@@ -1,8 +1,8 @@
 //! Rollouts that are approved once, and commits that are promoted through stages.
 
-use super::ordering::{DECLINED, FAILED, ROLLED_BACK};
 use super::git::{BROKEN, Commit, ESTATES, GUARDED, OPEN, Person, REVIEWED, Tree, sha};
 use super::machine::Stage;
+use super::ordering::{DECLINED, FAILED, ROLLED_BACK};
 use super::people::Method;
 use super::{APPROVER, Faults, MERGER, PLANNER, STACK, Stages, Team, process};
 use engine_model::environment::identifiers::Principal;

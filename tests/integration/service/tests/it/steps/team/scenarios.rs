@@ -103,7 +103,9 @@ fn an_upgrade_starts_no_apply_by_itself() {
         // Simulate an earlier release that lost the webhook of this push, and had no order.
         team.push("ada", "ada", team.with(OPEN, 0, 3));
         let mut order = team.records();
-        order.retain(|entry| ["~ledger/", "~board/"].iter().any(|it| entry.key.as_str().starts_with(it)));
+        order.retain(|entry| {
+            ["~ledger/", "~board/"].iter().any(|it| entry.key.as_str().starts_with(it))
+        });
         assert!(!order.is_empty());
         for entry in order {
             let delete =
@@ -311,7 +313,10 @@ fn a_reviewed_merge_is_applied_although_every_function_dies() {
         team.handle(push);
         assert_eq!(team.inputs(REVIEWED), [3, 2]);
         let died: BTreeSet<&str> = team.crashes.take().into_keys().map(|(name, _)| name).collect();
-        let functions = ["api", "announce", "begin", "fetch", "preview", "check", "render", "plan", "planned", "apply", "report"];
+        let functions = [
+            "api", "announce", "begin", "fetch", "preview", "check", "render", "plan", "planned",
+            "apply", "report",
+        ];
         assert_eq!(died, functions.into());
     });
 }

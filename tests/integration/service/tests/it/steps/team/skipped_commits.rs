@@ -1,8 +1,8 @@
 //! When a push that an earlier stage has missed holds a later one, and what ends that hold.
 
 use super::files::{InputLocation, Layout};
-use super::ordering::{DECLINED, FAILED, ROLLED_BACK, SUPERSEDED};
 use super::git::{BROKEN, Commit, GUARDED, OPEN, REVIEWED, Tree, sha};
+use super::ordering::{DECLINED, FAILED, ROLLED_BACK, SUPERSEDED};
 use super::rollouts::{TWO_STAGES, scenario};
 use super::{APPROVER, MERGER, PLANNER, Stages, Team};
 use serde_json::json;

@@ -1,9 +1,9 @@
 //! An upstream estate applies another commit than the one that a downstream estate waits for.
 
 use super::files::{InputLocation, Layout};
-use super::ordering::{DECLINED_UPSTREAM, ROLLED_BACK_UPSTREAM};
 use super::git::{Commit, GUARDED, OPEN, REVIEWED, sha};
 use super::holds::scenario;
+use super::ordering::{DECLINED_UPSTREAM, ROLLED_BACK_UPSTREAM};
 use super::{APPROVER, HostKind, PLANNER, STACK, Setup, Stages, Team};
 use serde_json::json;
 

@@ -155,9 +155,7 @@ impl World {
             (Status::Declined | Status::Cancelled, _) | (_, Some(CANCELLED | STOPPED)) => {
                 Ending::Declined
             }
-            (Status::Superseded | Status::Rejected, _) | (_, Some(SUPERSEDED)) => {
-                Ending::Replaced
-            }
+            (Status::Superseded | Status::Rejected, _) | (_, Some(SUPERSEDED)) => Ending::Replaced,
             (_, Some(UNAVAILABLE)) => Ending::Outage,
             _ => Ending::Failed,
         };

@@ -165,12 +165,17 @@ impl Oracle {
             "fetched" | "planned" if !is_of_head => {
                 let later = git.edits(estate, position(run["commit"]["sha"].as_str()?), git.head);
                 let is_unknown = later.iter().all(|commit| history.knowledge.is_doubtful(*commit));
-                (is_unknown && (upstream.may_wait || upstream.is_behind), "behind: waits for another estate")
+                (
+                    is_unknown && (upstream.may_wait || upstream.is_behind),
+                    "behind: waits for another estate",
+                )
             }
             _ if !is_of_head => return None,
             _ if is_among(&history.stopped) => (true, "behind: stopped"),
             "waiting_for_approval" => (true, "behind: waits for an approval"),
-            "fetched" | "planned" if upstream.may_wait => (true, "behind: waits for another estate"),
+            "fetched" | "planned" if upstream.may_wait => {
+                (true, "behind: waits for another estate")
+            }
             "fetched" | "planned" => (upstream.is_behind, "behind: waits for a stuck estate"),
             "failed" => (head_content.contains(&BROKEN), "behind: broken"),
             "cancelled" => (is_among(&history.rejected), "behind: cancelled"),

@@ -99,7 +99,8 @@ impl Oracle {
             && !git.edits(run.estate, history.applied, run.commit).is_empty();
         if applies_branch {
             let heads = [run.commit, git.head].map(|commit| git.tree(commit)[run.estate]).into();
-            history.holds.decision = Some(Decision { verb, made, effective: made, affects_all_runs: false, heads });
+            history.holds.decision =
+                Some(Decision { verb, made, effective: made, affects_all_runs: false, heads });
         }
     }
 
@@ -109,8 +110,13 @@ impl Oracle {
         let effective = self.tick();
         let git = &self.host.lock().git;
         let heads = [git.tree(git.head)[run.estate]].into();
-        self.estates[run.estate].holds.decision =
-            Some(Decision { verb, made: started_at, effective, affects_all_runs: run.is_destroy, heads });
+        self.estates[run.estate].holds.decision = Some(Decision {
+            verb,
+            made: started_at,
+            effective,
+            affects_all_runs: run.is_destroy,
+            heads,
+        });
     }
 
     /// Asserts that a held estate applies only what a person has since approved.

@@ -36,8 +36,7 @@ impl Oracle {
             && self.host.lock().git.contains(history.applied, run.commit)
             && !history.settled.contains(&run.commit);
         let endings = &mut history.endings;
-        let is_passed_over =
-            outcome == Outcome::Superseded || code == Some(SUPERSEDED);
+        let is_passed_over = outcome == Outcome::Superseded || code == Some(SUPERSEDED);
         if is_passed_over && !is_rollback {
             endings.passed_over.insert(run.commit);
         } else {

@@ -111,9 +111,7 @@ impl Team {
 
     fn approve_runs_of(&mut self, estate: usize) {
         self.work();
-        while self
-            .run_among(self.waiting(), estate)
-            .is_some_and(|run| self.approve(&run, APPROVER))
+        while self.run_among(self.waiting(), estate).is_some_and(|run| self.approve(&run, APPROVER))
         {
             self.work();
         }
