@@ -7,6 +7,7 @@
 use crate::board::{Board, Concern, Tick};
 use crate::branch_log::Move;
 use crate::changed_paths::ChangedPaths;
+use crate::hold::Predecessor;
 use crate::reference::EstateReference;
 use crate::title::Title;
 use crate::used_paths::{PlanUsage, UsedPaths};
@@ -37,6 +38,9 @@ pub struct EstateRecord {
     pub is_not_enabled: bool,
     /// Whether its last run has destroyed it. The board forgets that when the estate is removed.
     pub is_destroyed: bool,
+    /// The estate whose objects its plan would create again, until it has applied a commit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub predecessor: Option<Predecessor>,
     /// The last commits that it has applied in full, oldest first.
     pub applied: Vec<AppliedCommit>,
     /// The authors of unapplied changes from before the board, which the branch's log lacks.
@@ -206,6 +210,7 @@ impl EstateRecord {
         if is_of_head {
             self.unlogged_authors.clear();
         }
+        self.predecessor = None;
         self.applied.retain(|earlier| earlier.commit != applied.commit);
         self.applied.push(applied);
         self.applied.drain(..self.applied.len().saturating_sub(MAX_APPLIED));

@@ -8,7 +8,7 @@ use engine_model::environment::identifiers::RunId;
 use run_model::board::{Board, EstateStatus, View};
 use run_model::carried::History;
 use run_model::deployment::Deployment;
-use run_model::hold::HoldReasons;
+use run_model::hold::{HoldReason, HoldReasons};
 use run_model::hold_reasons;
 use run_model::reference::EstateReference;
 use run_model::title::Title;
@@ -56,6 +56,7 @@ impl ShownEstate {
         let Some(estate) = view.estate(name) else { return shown };
         shown.status = Some(estate.status);
         shown.hold = hold_reasons::of_estate(view, deployment, name);
+        shown.hold.extend(record.predecessor.clone().map(HoldReason::Renamed));
         if record.is_not_enabled {
             return shown;
         }

@@ -10,6 +10,7 @@ use backends::RunError;
 use engine_model::plan::changes::Action;
 use engine_model::saved_plan::{PlanVerifier, PlannedCommit, SavedPlan, UnverifiedPlan};
 use run_model::board::{self, Kind, News, PlanDigest, Shown, View};
+use run_model::estate_record::EstateRecord;
 use run_model::hold::{HoldReason, HoldReasons};
 use run_model::origin::Origin;
 use run_model::person::Authorship;
@@ -60,6 +61,12 @@ pub(super) async fn render(
     let mut own_hold = hold_by_plan(step.origin()?, plan);
     if job.has_no_cause {
         own_hold.extend([HoldReason::Unconfirmed]);
+    }
+    for reason in own_hold.iter() {
+        if let HoldReason::Renamed(predecessor) = reason {
+            let note = |record: &mut EstateRecord| record.predecessor = Some(predecessor.clone());
+            step.states.change_estate_record(&job.id.estate, note).await?;
+        }
     }
     facts.has_objection = !own_hold.is_empty() || has_objection(step.origin()?, plan);
     let after = job.after(&facts);

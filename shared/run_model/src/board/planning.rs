@@ -1,7 +1,7 @@
 //! Notes plans and their approvals.
 
 use super::estate_set::{EstateIndex, EstateSet};
-use super::facts::{Approval, Board, Phase, RunIndex};
+use super::facts::{Approval, Board, MarkKey, Phase, RunIndex};
 use super::news::Concern;
 use super::order::Order;
 use super::terms::{Dependencies, Extent, Kind, Plan, PlanResult, Reasons, Setback, Shown, Tick};
@@ -49,16 +49,23 @@ pub(super) fn note_postponement(board: &mut Board, at: RunIndex) {
 pub(super) fn note_concerns(board: &mut Board, at: RunIndex, concerns: &[(Tick, Concern)]) {
     let whole = board.estates[at.estate].runs[at.run].position.push;
     let pushes = board.pushes_mut(at.estate);
+    let mut unrelated = Vec::new();
     for (push, concern) in concerns.iter().filter(|(push, _)| *push <= whole) {
         let Ok(position) = pushes.binary_search_by_key(push, |push| push.at) else { continue };
         let push = &mut pushes[position];
         match concern {
             Concern::Known if push.concerned.contains(at.estate) => push.known.insert(at.estate),
             Concern::Unrelated if !push.known.contains(at.estate) => {
-                push.concerned.remove(at.estate)
+                push.concerned.remove(at.estate);
+                unrelated.push(push.at);
             }
             _ => {}
         }
+    }
+    // A push has not failed in an estate that it does not concern.
+    let estate = &mut board.estates[at.estate];
+    for change in unrelated.into_iter().filter(|change| !estate.follows.contains_key(change)) {
+        estate.marks.remove(&MarkKey { change, setback: Setback::Failed, source: None });
     }
 }
 
