@@ -41,13 +41,19 @@ pub(in crate::notify::outbox) async fn progress_of(
     let branch = Branch::from_commit(commit);
     let name = branch.on_board();
     let mut push = commit.sha.clone();
-    if board.heads(&name).all(|head| head != push) {
-        // A commit from a merge queue gets the result of its push.
+    if board.head(&name).is_none_or(|head| head.commit != push) {
         let log = states.log_or_empty(Some(&branch)).await?;
-        let Some(step) = log.moves().iter().rfind(|step| step.after == push) else {
+        // No estate lacks a commit that a force push has removed, although none may have had it.
+        if log.has_removed(&push) {
             return Ok(None);
-        };
-        push.clone_from(&step.push);
+        }
+        if board.heads(&name).all(|head| head != push) {
+            // A commit from a merge queue gets the result of its push.
+            let Some(step) = log.moves().iter().rfind(|step| step.after == push) else {
+                return Ok(None);
+            };
+            push.clone_from(&step.push);
+        }
     }
     let progress = View::new(&board).progress(&name, &push);
     Ok(progress.map(|all| all.into_iter().map(|(name, it)| (name.clone(), it)).collect()))

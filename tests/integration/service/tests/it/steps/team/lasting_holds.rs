@@ -108,12 +108,13 @@ fn rejected_outputs_hold_a_later_stage_after_a_destroy() {
 }
 
 #[test]
-fn a_stage_waits_although_an_earlier_one_reads_its_neighbour() {
+fn a_stage_is_held_if_an_earlier_one_reads_its_neighbour() {
     let stages = Stages { estates: &[&[REVIEWED], &[GUARDED, OPEN]], own_approval: false };
     with_reader(REVIEWED, stages, |team| {
-        let commit = team.change("ada", &[REVIEWED, OPEN], 3);
-        assert_eq!(team.member(commit, OPEN)["waits_for"], "stage s0");
-        team.approve_only();
+        team.change("ada", &[REVIEWED, OPEN], 3);
+        team.check_held(OPEN, &["goes ahead of reviewed"]);
+        assert!(team.approve(&team.waiting_of(REVIEWED), APPROVER));
+        team.work();
         assert_eq!(team.first_inputs(), [2, 3, 3]);
     });
 }
@@ -149,9 +150,9 @@ fn a_rejected_rollback_leaves_the_run_for_changed_outputs() {
         assert!(team.approve(&team.waiting_of(GUARDED), APPROVER));
         team.work();
         team.reject_only();
-        let list = team.get("/runs", OPEN);
-        assert_eq!(list["runs"][0]["cause"]["reason"], "outputs_changed", "{list}");
-        assert_eq!(list["behind"], 0);
+        team.approve_held(OPEN, &["terraform_data.note", "was rejected or cancelled"]);
+        assert_eq!(team.inputs(OPEN), [3, 2]);
+        assert_eq!(team.get("/runs", OPEN)["behind"], 0);
     });
 }
 

@@ -15,7 +15,7 @@ mod unrelated;
 
 pub(super) use contents::Upstream;
 
-use super::git::{ESTATES, GUARDED, Person, REVIEWED};
+use super::git::{ESTATES, GUARDED, Inputs, Person, REVIEWED};
 use super::host::{Command, Host, Hosted};
 use super::{APPROVER, MERGER, PLANNER, Setup};
 use contents::Contents;
@@ -123,7 +123,8 @@ struct EstateHistory {
     parts: Vec<(usize, Moment)>,
     /// Whether it was ever rolled back, destroyed, stopped, renamed or force-pushed.
     has_left_branch: bool,
-    has_rollback_request: bool,
+    /// The inputs of the branch when a person last requested a rollback.
+    rollback_request: Option<Inputs>,
     contents: Contents,
     holds: Holds,
     knowledge: Knowledge,
@@ -231,11 +232,12 @@ impl Oracle {
         let knowledge = &self.estates[estate].knowledge;
         let mut later = git.added(commit, git.head).into_iter();
         let is_rollback = later.any(|later| knowledge.may_affect(git, estate, later));
+        let head_inputs = git.tree(git.head)[estate];
         drop(hosted);
         if is_rollback {
             self.left_branch(estate);
             self.allow_later_holds(estate, Problem::RolledBack);
-            self.estates[estate].has_rollback_request = true;
+            self.estates[estate].rollback_request = Some(head_inputs);
         }
     }
 
@@ -389,7 +391,7 @@ impl Oracle {
         };
         // A run that was cancelled while it planned finishes that step.
         let is_same = |other: &Run| other.commit == run.commit && other.id != run.id;
-        let is_retry = !estate.has_rollback_request
+        let is_retry = estate.rollback_request.is_none()
             && estate.rejected.iter().any(|rejected| is_same(rejected) && is_pushed(rejected));
         assert!(!(is_retry && is_pushed(run)), "a rejected commit is retried: {run:?}");
         self.check_related(run);

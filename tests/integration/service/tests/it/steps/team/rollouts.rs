@@ -1,5 +1,6 @@
 //! Rollouts that are approved once, and commits that are promoted through stages.
 
+use super::files::estate_named;
 use super::git::{BROKEN, Commit, ESTATES, GUARDED, OPEN, Person, REVIEWED, Tree, sha};
 use super::machine::Stage;
 use super::ordering::{DECLINED, FAILED, ROLLED_BACK};
@@ -135,11 +136,12 @@ impl Team {
     }
 
     pub(super) fn waiting_of(&self, estate: usize) -> RunReference {
-        self.waiting().into_iter().find(|run| run.estate.0.as_str() == ESTATES[estate]).unwrap()
+        let name = self.names.for_estate(estate);
+        self.waiting().into_iter().find(|run| run.estate.0.as_str() == name).unwrap()
     }
 
     pub(super) fn text(&self, run: &RunReference) -> String {
-        let estate = ESTATES.iter().position(|name| *name == run.estate.0.as_str()).unwrap();
+        let estate = estate_named(run.estate.0.as_str());
         self.get(&format!("/runs/{}", run.run), estate)["text"].as_str().unwrap().to_owned()
     }
 

@@ -165,7 +165,10 @@ fn a_retry_repeats_only_an_interruption_that_its_run_reported() {
         pipeline.cancel(&unaware, PLANNER);
         pipeline.finish();
         assert_eq!(pipeline.retry_last(), NONE);
-        assert_has(&pipeline.last_log(STAGING), &["was interrupted in it", "cancel this run and"]);
+        assert_has(
+            &pipeline.last_log(STAGING),
+            &["was interrupted in it", "Check what it has done"],
+        );
 
         let held = pipeline.last_run(STAGING);
         pipeline.cancel(&held, PLANNER);

@@ -134,7 +134,10 @@ impl Oracle {
         }
         let runs = list["runs"].as_array().unwrap();
         let situation = runs.iter().find_map(|run| self.why_behind(git, estate, run, upstream));
-        let Some(situation) = situation else {
+        // A rollback pins its commit, even while it waits or if it has nothing to do.
+        let is_pinned = history.rollback_request == Some(head_inputs)
+            && list["hold"].to_string().contains("rolled back");
+        let Some(situation) = situation.or(is_pinned.then_some("behind: rolled back")) else {
             panic!(
                 "an estate is behind its branch, and no run says why: {name} has {real:?}, not {head_inputs:?}"
             )

@@ -113,7 +113,10 @@ impl Oracle {
     /// Whether an earlier stage may hold a run without any setback, because it cannot be awaited.
     pub(super) fn has_dependent_stage(&self, run: &Run) -> bool {
         let git = &self.host.lock().git;
-        self.setup.earlier(run.estate).into_iter().any(|other| depends_on(git, other, run.estate))
+        let earlier = self.setup.earlier(run.estate);
+        let mut staged = self.setup.stages.estates.concat();
+        staged.retain(|estate| !earlier.contains(estate));
+        earlier.iter().any(|other| staged.iter().any(|later| depends_on(git, *other, *later)))
     }
 
     fn add_setback(&mut self, run: &Run, commit: usize, problem: Problem, until: usize) {
@@ -263,7 +266,7 @@ impl Oracle {
     }
 
     /// Asserts that only a submitted run with an override goes past a stage. A stage that depends
-    /// on the run's estate cannot go first, so an approval is enough.
+    /// on a later one cannot go first, so an approval is enough.
     pub(super) fn check_stages(&mut self, run: &Run, is_approved: bool) {
         if !self.is_ahead(run) {
             return;
