@@ -72,7 +72,11 @@ impl Placement {
                 is_planning: view.board().has_job(&origin.estate, &origin.run),
             },
         };
-        let rollback = run.undoes.last().map(|push| push.commit.to_owned());
+        let mut rollback = run.undoes.last().map(|push| push.commit.to_owned());
+        if rollback.is_none() && is_forced(&hold) {
+            // Only the branch's log shows what a force push has removed, so the origin has that.
+            rollback.clone_from(&origin.rollback);
+        }
         let shown = if needs_override { run.overriding } else { run.approval };
         Some(Placement { turn, hold, promotion, rollback, shown })
     }
@@ -107,6 +111,11 @@ impl Placement {
         self.copy_to(&mut run.request);
         lifecycle::place(run, &self.turn);
     }
+}
+
+/// Whether a run carries a force push.
+pub fn is_forced(hold: &HoldReasons) -> bool {
+    hold.iter().any(|reason| matches!(reason, HoldReason::ForcePushed { .. }))
 }
 
 /// An estate that needs a person is named before one that only waits itself.

@@ -57,12 +57,12 @@ impl ShownEstate {
         shown.status = Some(estate.status);
         shown.hold = hold_reasons::of_estate(view, deployment, name);
         shown.hold.extend(record.predecessor.clone().map(HoldReason::Renamed));
+        shown.standing.behind = history.behind();
         if record.is_not_enabled {
             return shown;
         }
         let board = view.board();
         let standing = &mut shown.standing;
-        standing.behind = history.behind();
         if !board.is_destroyed(name) {
             // Until a rollback has succeeded, the board counts its commit as the least that the
             // estate has.

@@ -321,28 +321,29 @@ impl<'a> Jobs<'a> {
             describe(self.states, &hosts.deployment, history.on(&view), &mut state).await?;
             self.states.handle(estate, id, &Event::Placed(placement.turn)).await
         };
-        let state = match placed.await {
+        let placed = match placed.await {
             Err(RunStateError::Ended { .. }) => return Ok(JobAnswer::Done),
             placed => placed?.state,
         };
-        let (outbox, run) = (self.outbox, &state.reference());
-        if state.status() == Status::WaitingForApproval {
+        let (outbox, run) = (self.outbox, &placed.reference());
+        if placed.status() == Status::WaitingForApproval {
             let ask = |stored: &mut Option<Rendering>| {
                 stored.iter_mut().for_each(|rendering| rendering.needs_approval = true);
             };
             self.states.change_rendering(estate, id, ask).await?;
-            let state = self.states.with_rendering(state).await?;
+            let state = self.states.with_rendering(placed).await?;
             let recipients = async |state| outbox.recipients(sdk, &state).await;
             let reported = Box::pin(report::notify(environment, state, api, recipients)).await?;
             self.failures.extend(reported.failures);
             return Ok(JobAnswer::AwaitsApproval { run: run.clone() });
         }
-        if let Some(other) = &state.progress.waiting_for {
+        if let Some(other) = &placed.progress.waiting_for {
             tracing::info!(other_estate = %other.estate.0, "the run waits for another");
         }
         // A run counts as held only after its early plan, so that the batched comment has that.
         self.failures.extend(Box::pin(outbox.present_early_plan(environment, run)).await?);
         self.failures.extend(Box::pin(outbox.record_order(run, EventKind::Held)).await?);
+        self.failures.extend(Box::pin(outbox.refresh_carried(&state)).await);
         Ok(JobAnswer::Done)
     }
 }

@@ -71,6 +71,7 @@ async fn prepare(
     let Some((open, placement)) = view.run(estate, id).zip(placement) else { return Ok(None) };
     let history = states.history(deployment, estate).await?;
     if let Some(concerns) = unrelated_pushes(history.on(view), &open) {
+        describe(states, deployment, history.on(view), &mut step.state).await?;
         end_unrelated(step).await?;
         let dependencies = plan_facts::dependencies(&step.state, false);
         let learned = News::Learned { job: job.id.clone(), dependencies, concerns };

@@ -7,7 +7,7 @@ use run_model::carried::History;
 use run_model::deployment::Deployment;
 use run_model::earlier_commits::EarlierCommits;
 use run_model::origin::Origin;
-use run_model::placement::Placement;
+use run_model::placement::{Placement, is_forced};
 use run_model::run::Run;
 use run_model::run_changes::RunChanges;
 use run_store::states::{RunStateError, RunStates};
@@ -24,6 +24,11 @@ pub(crate) async fn describe(
     let mut new = run.request.clone();
     if let Some(placement) = Placement::new(view, deployment, &new) {
         placement.copy_to(&mut new);
+    }
+    if new.rollback.is_none() && is_forced(&new.hold) {
+        let reached = view.estate(&run.estate).and_then(|estate| estate.reached);
+        let undone = reached.filter(|it| Some(*it) != open.commit && history.log.has_removed(it));
+        new.rollback = undone.map(str::to_owned);
     }
     if new.may_break_downstream() && run.progress.plan.is_none() {
         new.downstream = Graph::from_board(view.board(), deployment).all_downstream(&run.estate);
@@ -46,6 +51,12 @@ fn name(origin: &mut Origin, history: History<'_>, open: &RunView<'_>) {
     origin.earlier_commits = EarlierCommits::from_commits(included, &commit);
 
     let mut changes = history.changes(open);
+    // A push that a plan has ruled out meanwhile may still need its status from this run.
+    for earlier in origin.changes.iter().flat_map(|earlier| &earlier.carried) {
+        if !earlier.changes_estate && changes.carried.iter().all(|new| new.sha != earlier.sha) {
+            changes.carried.push(earlier.clone());
+        }
+    }
     for change in &mut changes.applies.listed {
         if change.title.is_none() && change.commit == commit {
             change.title.clone_from(&origin.title);

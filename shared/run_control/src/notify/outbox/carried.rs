@@ -27,6 +27,7 @@ use vcs::repository::CommitState;
 
 const APPLIED: &str = "Applied with a later commit";
 const NOT_APPLIED: &str = "Not applied: the run of a later commit did not succeed";
+const QUEUED: &str = "Not applied yet: the run of a later commit waits";
 const ROLLED_BACK: &str = "Rolled back";
 
 /// A request to show what the board now says about some commits of one branch.
@@ -92,6 +93,10 @@ impl Carried {
             Some(board::Progress::Stuck) if !has_failed && commit.sha != self.commit.sha => {
                 (CommitState::Failure, NOT_APPLIED)
             }
+            // A commit from a merge queue has no run of its own to replace its preview's status.
+            Some(board::Progress::Running(_)) if events.is_empty() => {
+                (CommitState::Pending, QUEUED)
+            }
             Some(board::Progress::RolledBack) => (CommitState::Failure, ROLLED_BACK),
             _ => return Ok(false),
         };
@@ -140,6 +145,20 @@ impl Outbox {
         combined(results)
     }
 
+    /// Updates the statuses of the earlier commits of a run that may wait for a long time.
+    pub(crate) async fn refresh_carried(&self, state: &Run) -> Option<NotifyError> {
+        let commits = state.request.changes.iter().flat_map(|changes| &changes.carried);
+        let edits = commits.filter(|commit| commit.changes_estate);
+        let hashes: Vec<String> = edits.map(|commit| commit.sha.clone()).collect();
+        if hashes.is_empty() {
+            return None;
+        }
+        let estate = Some(state.estate.0.to_string());
+        let carried =
+            Carried { run: state.id.clone(), estate, commit: state.commit()?.clone(), hashes };
+        self.send_carried(carried, Retry::NewExecution).await.err()
+    }
+
     async fn send_carried(&self, carried: Carried, retry: Retry) -> Result<(), NotifyError> {
         let message = Message {
             destination: carried.commit.repository.clone(),
@@ -163,6 +182,9 @@ impl CarriedNotifier {
         let mut hashes = Vec::new();
         if state.status() == Status::Superseded {
             hashes.push(commit.sha.clone());
+            // Its plan may have ruled these out, so that its successor does not carry them.
+            let carried = state.request.changes.iter().flat_map(|changes| &changes.carried);
+            hashes.extend(carried.filter(|it| !it.changes_estate).map(|it| it.sha.clone()));
         } else if let Some(changes) = &state.request.changes {
             hashes.extend(changes.carried.iter().map(|commit| commit.sha.clone()));
             hashes.extend(changes.undoes.listed.iter().map(|change| change.commit.clone()));
