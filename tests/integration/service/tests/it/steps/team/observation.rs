@@ -51,7 +51,8 @@ impl Team {
                     && self.is_of_branch(run) =>
             {
                 // People never see the failure of a run that was superseded meanwhile.
-                let is_superseded = self.unreported_end(run) == Some(board::Outcome::Superseded);
+                let is_superseded = self.unreported_end(run) == Some(board::Outcome::Superseded)
+                    || self.state(run).status() == Status::Superseded;
                 let outcome = if is_superseded { Outcome::Superseded } else { *outcome };
                 self.observe(run, |oracle, run| oracle.failed(run, outcome, code.as_deref()));
             }

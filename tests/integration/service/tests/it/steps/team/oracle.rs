@@ -395,6 +395,9 @@ impl Oracle {
             && estate.rejected.iter().any(|rejected| is_same(rejected) && is_pushed(rejected));
         assert!(!(is_retry && is_pushed(run)), "a rejected commit is retried: {run:?}");
         self.check_related(run);
+        if run.is_full {
+            self.allow_superseded_holds(run);
+        }
         self.history(&run.id).base = self.estates[run.estate].applied;
     }
 

@@ -171,7 +171,8 @@ fn one_approval_covers_an_estate_and_the_one_downstream_although_functions_die()
         while !team.offered(commit, APPROVER).is_empty() {
             team.approve_rollout(commit, APPROVER);
         }
-        team.work();
+        // The request that has died was not repeated, so it may have left a job to start.
+        team.check_branch();
         assert_eq!((team.waiting(), team.first_inputs()), (vec![], [3, 3, 2]));
     });
 }
@@ -605,7 +606,9 @@ fn an_older_commit_undoes_a_targeted_apply_as_a_rollback() {
     scenario(TWO_STAGES, |team| {
         let older = team.head();
         let before = team.inputs(GUARDED);
-        team.change("ada", &[GUARDED], 3);
+        let mut tree = team.tree();
+        tree[GUARDED] = [3, 3];
+        team.push_own("ada", tree);
         let push = team.only_waiting();
         let targeted = json!({"targets": ["terraform_data.a"]});
         let rollback = json!({"commit": sha(older)});

@@ -315,7 +315,7 @@ fn a_reviewed_merge_is_applied_although_every_function_dies() {
         let died: BTreeSet<&str> = team.crashes.take().into_keys().map(|(name, _)| name).collect();
         let functions = [
             "api", "announce", "begin", "fetch", "preview", "check", "render", "plan", "planned",
-            "apply", "report",
+            "validate", "apply", "report",
         ];
         assert_eq!(died, functions.into());
     });

@@ -83,6 +83,7 @@ fn a_stopped_apply_loses_nothing_and_continues_only_if_a_person_approves() {
                 (team.waiting(), team.get("/runs", OPEN)["behind"].clone()),
                 (vec![], json!(1))
             );
+            let has_rest = round % 2 == 1 || team.inputs(OPEN) != tree[OPEN];
             if round % 2 == 0 {
                 let path = format!("/runs/{}/retry", run.run);
                 team.post(PLANNER, &path, &json!({"estate": run.estate})).unwrap().unwrap();
@@ -92,7 +93,7 @@ fn a_stopped_apply_loses_nothing_and_continues_only_if_a_person_approves() {
                 team.deliver(push);
             }
             team.work();
-            assert_eq!(team.waiting().len(), 1, "the rest needs an approval");
+            assert_eq!(team.waiting().len(), usize::from(has_rest), "the rest needs an approval");
             team.settle();
             assert_eq!(team.inputs(OPEN), tree[OPEN]);
         }

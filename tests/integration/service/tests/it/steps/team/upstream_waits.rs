@@ -232,7 +232,9 @@ fn without_paths_no_push_ends_a_wait() {
     scenario(|team| {
         let settings = team.oracle.setup.settings(team.names);
         team.upload(&settings.replace("paths = ['open']", ""));
+        team.oracle.allow_hold(OPEN);
         team.change("ada", &[OPEN], 3);
+        team.approve_held(OPEN, &["has new settings"]);
         reject_change(team, &[GUARDED, OPEN], 4);
         for estate in [REVIEWED, OPEN] {
             team.push_own("bob", team.with(estate, 1, 5));

@@ -170,22 +170,30 @@ impl Oracle {
                 self.add_setback(run, commit, problem, end);
             }
         }
-        let history = &self.estates[estate];
-        let mut commits = git.added(self.runs[&run.id].fetched_after, run.commit);
-        commits.retain(|commit| history.knowledge.may_affect(git, estate, *commit));
-        let may_supersede =
-            commits.len() > 1 || git.has_upstream(estate) || history.has_left_branch;
         let is_at_head = git.edits(estate, run.commit, git.head).is_empty();
         drop(hosted);
-        if may_supersede {
-            self.allow_later_holds(estate, problem);
-        }
+        self.allow_superseded_holds(run);
         // The pushes reach some of the later estates only now, through changed outputs.
         for later in self.estates[estate].setbacks.may_hold.clone() {
             self.allow_inherited_hold(later);
         }
         if is_at_head {
             self.estates[estate].setbacks.may_hold.clear();
+        }
+    }
+
+    /// The plan of several pushes may hold later stages, as one may have taken another back.
+    pub(super) fn allow_superseded_holds(&mut self, run: &Run) {
+        let hosted = self.host.lock();
+        let git = &hosted.git;
+        let history = &self.estates[run.estate];
+        let mut commits = git.added(self.runs[&run.id].fetched_after, run.commit);
+        commits.retain(|commit| history.knowledge.may_affect(git, run.estate, *commit));
+        let may_supersede =
+            commits.len() > 1 || git.has_upstream(run.estate) || history.has_left_branch;
+        drop(hosted);
+        if may_supersede {
+            self.allow_later_holds(run.estate, Problem::Replaced);
         }
     }
 
