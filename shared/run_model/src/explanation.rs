@@ -1,4 +1,4 @@
-//! Says why a run waits, is blocked, or started by itself.
+//! Says why a run waits, or started by itself. Only previews and old runs can be blocked.
 
 use crate::order::Cause;
 use crate::plain_status::{PlainStatus, StatusDetail};

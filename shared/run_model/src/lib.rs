@@ -1,6 +1,5 @@
 //! The data and rules of the hosted service that need no I/O: a run and its
-//! [lifecycle](run::lifecycle), a [`branch_log`], an estate's [`ledger`], and the [`deployment`]'s
-//! settings.
+//! [lifecycle](run::lifecycle), a [`branch_log`], the [`board`], and the [`deployment`]'s settings.
 
 pub mod advice;
 pub mod approvers;

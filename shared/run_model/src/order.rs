@@ -44,7 +44,7 @@ pub struct RunOrder {
     /// is an untrusted copy of the field in [`Origin`](crate::origin::Origin).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub promotion: Option<Promotion>,
-    /// The earlier stage whose run it waits for, or was blocked by.
+    /// The earlier stage that it waits for.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub held_by_stage: Option<String>,
     /// The run that it waits for.
@@ -53,7 +53,7 @@ pub struct RunOrder {
     /// Whether its estate is `read_only`, so that it starts no apply.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_paused: bool,
-    /// The run that blocked it.
+    /// The run that blocked it, if it is a preview or from a release up to 0.1.5.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub blocked_by: Option<Blocker>,
     #[serde(skip_serializing_if = "SupersededRuns::is_empty")]

@@ -59,7 +59,7 @@ pub struct RunProgress {
     /// Whether it makes a plan while it waits. This is not stored.
     pub plans_early: bool,
     pub blocked_by: Option<Blocker>,
-    /// The earlier stage whose run it waits for, or was blocked by.
+    /// The earlier stage that it waits for.
     pub held_by_stage: Option<String>,
     pub(crate) supersedes: SupersededRuns,
     /// The estates downstream, for the run of a pull request.

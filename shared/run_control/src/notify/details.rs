@@ -204,7 +204,7 @@ fn next_decision(state: &Run, approval: Option<&Approval>, remote: &str) -> Opti
         format!("{COMMAND} -estate={estate} {verb} -remote={remote} -digest={digest} {run}")
     };
     // A run can still be waiting although its plan was approved or declined, if the request that
-    // recorded the decision was interrupted before it woke the run. Repeating the command wakes it.
+    // recorded the decision was interrupted before it told the board. Repeating the command does.
     if let Some(approval) = approval {
         let (done, verb) = match approval.decision {
             Decision::Approved => ("approved", "approve"),
