@@ -182,7 +182,7 @@ fn head_of_clone(directory: &Path) -> Option<SourceCommit> {
         is_shallow && (is_merge || earlier.iter().any(|commit| commit.parents.len() > 1));
     // A shallow clone hides the parents of its last commits. No gap comes before the first of them.
     let first_cut = history.iter().position(|commit| commit.parents.is_empty());
-    let base = parents.first().filter(|_| is_merge);
+    let base = if is_merge { parents.first() } else { None };
     for ancestor in &mut ancestors {
         ancestor.truncate(ANCESTOR_DIGITS);
     }

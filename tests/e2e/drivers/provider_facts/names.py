@@ -24,6 +24,9 @@ def mentions(facts: Json) -> Iterator[Mention]:
     rest = dict(facts)
     yield Mention([PROVIDER], rest.pop("credentials", []), PROVIDER)
     rest.pop("creates_read_back", None)
+    rest.pop("lists_all_parents", None)
+    # A provider may have dropped the older name of a type.
+    yield Mention(rest.pop("renamed_types", {}).values())
     yield Mention([*rest.pop("clock_dependent", []), *rest.pop("holds_data", {})])
     if "object_key" in rest:
         yield Mention(["*"], rest.pop("object_key"))

@@ -76,7 +76,7 @@ fn network(label: &str, kind: &str, server: &str) -> String {
     format!(
         r#"
 resource "test_thing" "{label}" {{
-  name = "network"
+  name = "{label}"
   kind = "{kind}"
   lifecycle {{
     create_before_destroy = true
@@ -101,8 +101,8 @@ fn a_renamed_dependency_of_what_is_created_before_it_is_destroyed() {
     estate.succeed(&["apply", "-auto-approve"]);
     estate.configure(&network("renamed", "new", "  kind = \"new\""));
     estate.succeed(&["apply", "-auto-approve"]);
-    assert_eq!(estate.names(), ["network", "server"]);
-    assert_eq!(estate.thing("server")["tags"]["network"], estate.thing("network")["id"]);
+    assert_eq!(estate.names(), ["renamed", "server"]);
+    assert_eq!(estate.thing("server")["tags"]["network"], estate.thing("renamed")["id"]);
     estate.assert_settled();
 }
 
