@@ -9,7 +9,7 @@ use engine_model::environment::identifiers::Principal;
 use engine_model::record_format::key::EstateName;
 use std::collections::BTreeSet;
 
-/// What a principal wants to approve, or how.
+/// The kind of approval that a principal asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Occasion {
     /// A plan that waits for an approval.

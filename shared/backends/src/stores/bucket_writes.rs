@@ -46,7 +46,7 @@ impl WriteSettings {
     }
 }
 
-/// What a bucket holds of an estate.
+/// The part of an estate that is stored in a bucket.
 pub(super) enum BucketContent {
     /// Its records, and so the header with this key.
     Records(Key),

@@ -71,7 +71,7 @@ pub(super) struct Position {
     pub(super) reach: Tick,
 }
 
-/// What an estate's objects were made from.
+/// The source of an estate's objects.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Contents {
     /// The estate has all of this commit,
@@ -189,7 +189,7 @@ pub(super) struct Admission {
     pub(super) job: Tick,
     /// The target that the run is an attempt at, if any.
     pub(super) target: Option<Tick>,
-    /// What the estate returns to if the apply never begins.
+    /// The estate returns to this if the apply never begins.
     pub(super) before: Contents,
 }
 

@@ -1,4 +1,4 @@
-//! What the conversion reads of the records that ordered runs before the board.
+//! The stored forms of ledgers and order records, as far as the conversion reads them.
 
 use crate::reference::EstateReference;
 use crate::used_outputs::UsedOutputs;

@@ -1,4 +1,4 @@
-//! What has to happen next, as a function of the facts.
+//! Derives the next actions from the facts.
 
 use super::estate_set::{EstateIndex, EstateSet};
 use super::facts::{Phase, Run};

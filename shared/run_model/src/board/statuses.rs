@@ -1,4 +1,4 @@
-//! What people are shown: the statuses of estates, runs and commits, with titles, waits and holds.
+//! The statuses of estates, runs and commits, with titles, waits and holds.
 
 use super::estate_set::{EstateIndex, EstateSet};
 use super::facts::{Board, Phase, Push, Run};

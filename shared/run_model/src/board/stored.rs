@@ -1,4 +1,4 @@
-//! What the board's JSON needs beyond serde's derives. A fixture pins that form.
+//! Serde helpers for the board's JSON. A fixture pins that form.
 
 use serde::{Deserialize, Serialize};
 

@@ -23,7 +23,7 @@ pub struct BranchName {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct PlanDigest(pub String);
 
-/// What a run does to its estate.
+/// The kind of change that a run makes to its estate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Kind {
@@ -81,7 +81,7 @@ pub enum Outcome {
     Superseded,
 }
 
-/// What the order needs to know about a plan.
+/// The facts of a plan that affect the order of runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Plan {
     pub digest: PlanDigest,
@@ -115,7 +115,7 @@ pub enum Removal {
     Outputs,
 }
 
-/// What a plan has read of other estates.
+/// The estates and outputs that a plan has read.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Dependencies {
     pub estates: BTreeSet<EstateReference>,
@@ -124,7 +124,7 @@ pub struct Dependencies {
     pub is_complete: bool,
 }
 
-/// What has gone wrong with a change in an estate.
+/// The way in which a change has gone wrong in an estate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Setback {

@@ -27,7 +27,7 @@ pub enum BoardError {
          wrote it, or a newer one"
     )]
     UnknownFormat { location: String, format: u32 },
-    /// What was given to restore is no version of the board.
+    /// The file to restore is not a version of the board.
     #[error("cannot restore this version of the board: {problem}; choose another version")]
     NotRestorable { problem: String },
     #[error("cannot encode the board: {0}")]

@@ -17,7 +17,7 @@ const FORMAT: u32 = 1;
 /// Level 1 hardly shortens hexadecimal text, and higher levels gain little for their time.
 const COMPRESSION: Compression = Compression::new(2);
 
-/// What the writers of the board tell each other. No rule of the order depends on it.
+/// Data that coordinates the board's writers. No rule of the order depends on it.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Header {
