@@ -894,7 +894,7 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~journal/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~board/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/estates/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/records/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/branches/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/pulls/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/caches/*"}
@@ -1020,17 +1020,13 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/bundles/????????????????????????????????????????????????????????????????"}
                   - {Fn::Sub: "${Bucket.Arn}/artifacts/notes/????????????????????????????????????????????????????????????????"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/state"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/*/paths"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~commits/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~parts/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~board/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/estates/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/records/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/paths/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/edits/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/branches/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~order/estates/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~order/graph"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~order/proposals/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~summaries/estates/*"}
               - Sid: WriteObjects
@@ -1046,11 +1042,9 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/runs/~commits/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~parts/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~board/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/estates/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/records/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/paths/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/edits/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/branches/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~order/graph"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~order/proposals/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~summaries/estates/*"}
   # END GENERATED
@@ -3188,11 +3182,13 @@ Resources:
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/approval"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/*/recent/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~origins/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~commits/refs/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~rendered/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~journal/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~board/*"}
-                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/estates/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/records/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/paths/*"}
+                  - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/edits/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/branches/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~ledger/caches/*"}
                   - {Fn::Sub: "${Bucket.Arn}/runs/~order/*"}
@@ -3712,6 +3708,15 @@ Resources:
     Properties:
       ApiId: {Ref: HttpApi}
       RouteKey: "GET /estates/{estate}/resource"
+      AuthorizationType: {Fn::If: [HasJwtIssuer, JWT, AWS_IAM]}
+      AuthorizerId: {Fn::If: [HasJwtIssuer, {Ref: JwtAuthorizer}, {Ref: AWS::NoValue}]}
+      Target: {Fn::Sub: "integrations/${HttpApiIntegration}"}
+
+  RestoreBoardRoute:
+    Type: AWS::ApiGatewayV2::Route
+    Properties:
+      ApiId: {Ref: HttpApi}
+      RouteKey: "POST /board/restore"
       AuthorizationType: {Fn::If: [HasJwtIssuer, JWT, AWS_IAM]}
       AuthorizerId: {Fn::If: [HasJwtIssuer, {Ref: JwtAuthorizer}, {Ref: AWS::NoValue}]}
       Target: {Fn::Sub: "integrations/${HttpApiIntegration}"}

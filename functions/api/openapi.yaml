@@ -765,6 +765,37 @@ paths:
         "503":
           description: The deployment is temporarily unavailable
           $ref: "#/components/responses/Refused"
+  /board/restore:
+    post:
+      operationId: restoreBoard
+      summary: Replace the record that orders runs, if it is missing or damaged
+      security:
+        - sigv4: []
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/RestoreBoard"
+      responses:
+        "200":
+          description: Success
+          content: {application/json: {schema: {$ref: "responses.json#/$defs/BoardRestored"}}}
+        "400":
+          description: Invalid request
+          $ref: "#/components/responses/Refused"
+        "401":
+          description: Not authenticated
+          $ref: "#/components/responses/Refused"
+        "403":
+          description: Permission denied
+          $ref: "#/components/responses/Refused"
+        "409":
+          description: The board is intact, or a run is still applying
+          $ref: "#/components/responses/Refused"
+        "503":
+          description: The deployment is temporarily unavailable
+          $ref: "#/components/responses/Refused"
   /trial:
     get:
       operationId: showTrialQuotas
@@ -1076,7 +1107,7 @@ components:
       properties:
         estate: {type: string}
         plan_digest: {type: string}
-        override: {type: boolean, description: Approve although an earlier stage has not applied the commit}
+        override: {type: boolean, description: Approve although an estate that goes first has not applied the commit}
     ApproveRollout:
       type: object
       additionalProperties: false
@@ -1094,13 +1125,18 @@ components:
               estate: {type: string}
               run: {type: string}
               digest: {type: string, description: The digest in the estate's `approvable`}
-              override: {type: boolean, description: Approve although an earlier stage has not applied the commit}
+              override: {type: boolean, description: Approve although an estate that goes first has not applied the commit}
     CancelRun:
       type: object
       additionalProperties: false
       required: [estate]
       properties:
         estate: {type: string}
+    RestoreBoard:
+      type: object
+      additionalProperties: false
+      properties:
+        version: {type: string, description: "An earlier version of the board, in base64. Without it, the board is rebuilt from the runs"}
     ApplyPlan:
       type: object
       additionalProperties: false
@@ -1109,4 +1145,4 @@ components:
         estate: {type: string}
         run: {type: string, description: The run that made the plan}
         plan_digest: {type: string}
-        override: {type: boolean, description: Apply although an earlier stage has not applied the commit}
+        override: {type: boolean, description: Apply although an estate that goes first has not applied the commit}

@@ -53,11 +53,15 @@ class Checks:
         self.estate = estate
 
     def stale_plan(self) -> None:
-        say("\n== Stale plan\nTwo plans create one parameter with different values. The second must be refused after the first is applied.")
+        say("\n== Stale plan\nTwo plans create one parameter with different values. After the first is applied, the second must be made again.")
         first = self.plan(self.parameter("value", "first"))
         second = self.plan(self.parameter("value", "second"))
         self.approve(first, "applied")
-        self.approve(second, "rejected", "stale")
+        again = self.wait(second["run"], "waiting_for_approval")
+        if again["plan_digest"] == second["plan_digest"] or (again["changes"]["add"], again["changes"]["change"]) != (0, 1):
+            raise Failure(f"The run {second['run']} still offers its stale plan.\n{again['text']}")
+        self.estate.plumb("reject", f"-digest={again['plan_digest']}", again["run"])
+        self.wait(again["run"], "declined")
         self.expect_parameter("value", "first", writes=1)
 
     def drift_report(self) -> None:

@@ -4,8 +4,8 @@
 use bootstrap::{Failure, Function, Handled, conclude};
 use lambda_runtime::LambdaEvent;
 use run_control::dispatch::{Dispatcher, Request, Response};
+use run_control::jobs::{BeginInvocation, PlannedInvocation};
 use run_control::network::repository_hosts;
-use run_control::render::EarlyRenderInvocation;
 use run_control::render::RenderInvocation;
 use run_control::selection::WithWorkers;
 use run_model::reference::ReportInvocation;
@@ -25,7 +25,8 @@ async fn handle(
     let request = event.payload;
     let run = match &request {
         Request::Render(RenderInvocation { run, .. })
-        | Request::RenderEarly(EarlyRenderInvocation { run, .. })
+        | Request::Begin(BeginInvocation { begin: run, .. })
+        | Request::Planned(PlannedInvocation { planned: run, .. })
         | Request::Report(ReportInvocation { run, .. }) => Some(run.clone()),
         _ => None,
     };

@@ -4,24 +4,20 @@ use super::client::in_query;
 use super::error::ApiError;
 use super::names::named;
 use super::{Api, ApiRequest, ApiResponse};
+use crate::batch::Batch;
+use crate::placing::{occasion, place};
 use crate::responses::{self, Decided};
 use engine_model::environment::identifiers::{Principal, RunId};
-use run_control::order::objections::{self, Plan};
-use run_model::approvers::{Allowed, Occasion, Refusal};
+use run_model::approvers::{Allowed, Occasion, Refusal, is_approver};
+use run_model::board::{News, View};
 use run_model::deployment::Action;
-use run_model::origin::Origin;
-use run_model::promotion::Promotion;
-use run_model::run::lifecycle::Event;
+use run_model::reference::PlanReference;
+use run_model::run::lifecycle::Turn;
 use run_model::run::{AnyRequest, Run};
 use run_model::status::Status;
-use run_store::approval::{self, ApprovalError, Decision};
+use run_store::approval::{self, Approval, ApprovalError, Decision};
 use run_store::joint_approval;
-use run_store::states::RunStateError;
 use serde::Deserialize;
-use state_machine::executions::ExecutionError;
-
-/// The error name by which the state machine recognises a rejection.
-const DECLINED: &str = "Declined";
 
 /// The body of approvals and rejections.
 #[derive(Deserialize)]
@@ -69,18 +65,8 @@ impl Api<'_> {
         request: &ApiRequest,
         run: &str,
     ) -> Result<ApiResponse, ApiError> {
-        let state = self.approve_plan(request, run, &DecideOnPlan::from_request(request)?).await?;
+        let state = self.decide_alone(request, run, Decision::Approved).await?;
         Ok(decided(request, &state, responses::Decision::Approved))
-    }
-
-    /// Records an approval, and resumes the run.
-    pub(crate) async fn approve_plan(
-        &self,
-        request: &ApiRequest,
-        run: &str,
-        body: &DecideOnPlan,
-    ) -> Result<Run, ApiError> {
-        self.decide(request, run, body, Decision::Approved).await
     }
 
     pub(super) async fn decline(
@@ -88,18 +74,22 @@ impl Api<'_> {
         request: &ApiRequest,
         run: &str,
     ) -> Result<ApiResponse, ApiError> {
-        let state = self.decline_plan(request, run, &DecideOnPlan::from_request(request)?).await?;
+        let state = self.decide_alone(request, run, Decision::Declined).await?;
         Ok(decided(request, &state, responses::Decision::Declined))
     }
 
-    /// Records a rejection, and ends the run.
-    pub(crate) async fn decline_plan(
+    async fn decide_alone(
         &self,
         request: &ApiRequest,
         run: &str,
-        body: &DecideOnPlan,
+        decision: Decision,
     ) -> Result<Run, ApiError> {
-        self.decide(request, run, body, Decision::Declined).await
+        let body = DecideOnPlan::from_request(request)?;
+        let client = self.client(format!("decision {run}"));
+        let batch = Batch::new(&client);
+        let state = self.decide(&batch, request, run, &body, decision).await?;
+        self.submit_batch(batch).await?;
+        Ok(state)
     }
 
     /// Why an approver of the estate may not approve this waiting run. This only decides what a
@@ -107,14 +97,22 @@ impl Api<'_> {
     pub(crate) async fn approval_refusal(
         &self,
         request: &ApiRequest,
+        view: &View<'_>,
         state: &Run,
     ) -> Option<String> {
         let principal = request.principal.as_ref()?;
         if state.status() != Status::WaitingForApproval {
             return None;
         }
-        match approval::check(&self.states, &self.deployment, state, principal, Occasion::Waiting)
-            .await
+        match approval::check(
+            &self.states,
+            &self.deployment,
+            view,
+            state,
+            principal,
+            occasion(state),
+        )
+        .await
         {
             Ok(_) | Err(ApprovalError::Refused(Refusal::NotPermitted)) => None,
             Err(ApprovalError::Refused(refusal)) => Some(refusal.to_string()),
@@ -125,78 +123,117 @@ impl Api<'_> {
         }
     }
 
-    /// Records a decision and then wakes the execution, so that the apply step always finds it.
-    async fn decide(
+    /// The caller, if it may decide on a run. On a held run of an estate that has no approver, that
+    /// is anyone who may get it applied.
+    pub(crate) fn decider<'r>(
         &self,
+        request: &'r ApiRequest,
+        run: &Run,
+    ) -> Result<&'r Principal, ApiError> {
+        let denial = match self.permitted(request, Action::Approve, &run.estate) {
+            Ok(principal) => return Ok(principal),
+            Err(denial) => denial,
+        };
+        let may_decide = |principal: &&Principal| {
+            occasion(run) == Occasion::Held
+                && is_approver(&self.deployment, &run.estate.0, principal, Occasion::Held)
+        };
+        request.principal.as_ref().filter(may_decide).ok_or(denial)
+    }
+
+    /// Records a decision before the board hears of it, so that the apply step always finds it.
+    pub(crate) async fn decide(
+        &self,
+        batch: &Batch<'_>,
         request: &ApiRequest,
         run: &str,
         body: &DecideOnPlan,
         decision: Decision,
     ) -> Result<Run, ApiError> {
         let estate = named(&body.estate)?;
-        let principal = self.permitted(request, Action::Approve, &estate)?;
-        let state = self.states.read_with_rendering(&estate, &RunId::from_stored(run)).await?;
-        let decided = async {
-            self.record_decision(&state, principal, body, decision).await?;
-            self.wake_decided(&state, decision).await
+        let id = RunId::from_stored(run);
+        let principal = request.principal.as_ref().ok_or(ApiError::Nobody)?;
+        if !is_approver(&self.deployment, &estate.0, principal, Occasion::Held) {
+            self.permitted(request, Action::Approve, &estate)?;
+        }
+        let board = batch.board().await?;
+        let view = View::new(&board);
+        let mut state = self.states.read_with_rendering(&estate, &id).await?;
+        let (shown, was_waiting) =
+            (state.request.clone(), state.status() == Status::WaitingForApproval);
+        let placement = place(&view, &self.deployment, &mut state);
+        let principal = self.decider(request, &state)?;
+        let placement = placement.filter(|_| !state.is_stopped());
+        let Some(placement) = placement.filter(|_| state.status() == Status::WaitingForApproval)
+        else {
+            // An earlier attempt may be the reason why the run no longer waits. Opening the board
+            // has then started the jobs that it had left.
+            let recorded = approval::find(&self.states, &estate, &id).await?;
+            let is_done = recorded.is_some_and(|recorded| {
+                (was_waiting || (request.is_repeated() && recorded.principal == *principal))
+                    && recorded.decision == decision
+                    && recorded.plan_digest == body.plan_digest
+            });
+            if is_done && !matches!(state.status(), Status::Superseded | Status::TimedOut) {
+                return Ok(state);
+            }
+            let status = match state.status() {
+                Status::WaitingForApproval if state.cancelled_by().is_some() => Status::Cancelled,
+                Status::WaitingForApproval => Status::Superseded,
+                status => status,
+            };
+            return Err(ApprovalError::NotWaiting { run: id, status }.into());
         };
-        let Err(error) = decided.await else { return Ok(state) };
-        // An earlier attempt of this request may be the reason why the run no longer waits.
-        let has_moved_on = matches!(
-            error,
-            ApiError::Approval(ApprovalError::NotWaiting { .. })
-                | ApiError::Execution(ExecutionError::NotWaiting)
-        ) && !matches!(state.status(), Status::Superseded | Status::TimedOut);
-        if has_moved_on
-            && request.is_repeated()
-            && let Some(recorded) = approval::find(&self.states, &estate, &state.id).await?
-            && recorded.principal == *principal
-            && recorded.decision == decision
-            && recorded.plan_digest == body.plan_digest
-        {
+        let plan = approval::waiting_plan(&state, &body.plan_digest)?;
+        if decision == Decision::Declined {
+            let states = &self.states;
+            let recorded = approval::record(states, &estate, &id, plan, decision, principal).await;
+            unless_same(recorded, decision, plan)?;
+            batch.add(News::Declined { estate, run: id }).await;
             return Ok(state);
         }
-        Err(error)
+
+        let (states, deployment) = (&self.states, &self.deployment);
+        let allowed =
+            approval::check(states, deployment, &view, &state, principal, occasion(&state)).await?;
+        self.check_shown(&shown, &placement, body.overrides).await?;
+        let rendering = states.rendering(&estate, &id).await?;
+        let on_board =
+            rendering.filter(|it| it.plan.as_ref() == Some(plan)).and_then(|it| it.on_board);
+        let digest = on_board.map(|on_board| on_board.plan.digest);
+        let Some(seen) = placement.shown.filter(|seen| Some(seen.digest()) == digest.as_ref())
+        else {
+            return Err(ApprovalError::NotWaiting { run: id, status: Status::Planned }.into());
+        };
+        self.record_approval(&state, plan, principal, allowed).await?;
+        if matches!(placement.turn, Turn::Waiting { waiting_for: Some(_), .. }) {
+            // The run may plan again before its turn.
+            let early = self.early_approval(&state, principal, seen.digest().0.clone());
+            states.record_early_approval(&estate, &id, &early).await?;
+        }
+        let approved = News::Approved { estate, run: id, shown: seen };
+        batch.add_approval(approved, state.request.clone()).await;
+        Ok(state)
     }
 
-    async fn wake_decided(&self, state: &Run, decision: Decision) -> Result<(), ApiError> {
-        let token = state.progress.task_token.as_deref().ok_or(ExecutionError::NotWaiting)?;
-        if decision == Decision::Declined {
-            self.states.decline_in_ledger(state).await?;
-            return Ok(self.executions.fail(token, DECLINED).await?);
-        }
-        self.executions.succeed(token).await?;
-        match self.states.handle(&state.estate, &state.id, &Event::Approved).await {
-            // The execution may already have ended the run.
-            Ok(_) | Err(RunStateError::Ended { .. }) => Ok(()),
-            Err(error) => Err(error.into()),
-        }
-    }
-
-    async fn record_decision(
+    async fn record_approval(
         &self,
         state: &Run,
+        plan: &PlanReference,
         principal: &Principal,
-        body: &DecideOnPlan,
-        decision: Decision,
+        allowed: Allowed,
     ) -> Result<(), ApiError> {
         let states = &self.states;
-        let deployment = &self.deployment;
-        let digest = &body.plan_digest;
-        let plan = approval::waiting_plan(state, digest)?;
-        let mut allowed = Allowed::Alone;
-        if decision == Decision::Approved {
-            allowed =
-                approval::check(states, deployment, state, principal, Occasion::Waiting).await?;
-            self.check_earlier_estates(state, body.overrides).await?;
-        }
+        let approved = Decision::Approved;
         let recorded = match allowed {
             Allowed::Alone => {
-                approval::record(states, &state.estate, &state.id, plan, decision, principal).await
+                approval::record(states, &state.estate, &state.id, plan, approved, principal).await
             }
             Allowed::Jointly => {
+                let digest = &plan.plan_digest;
                 let partner =
-                    joint_approval::join(states, deployment, state, digest, principal).await?;
+                    joint_approval::join(states, &self.deployment, state, digest, principal)
+                        .await?;
                 let partner = partner.ok_or_else(|| ApiError::NeedsSecondApproval {
                     principal: principal.to_string(),
                     run: state.id.to_string(),
@@ -204,41 +241,24 @@ impl Api<'_> {
                 approval::record_joint(states, state, plan, [partner, principal.clone()]).await
             }
         };
-        match recorded {
-            // The first decision counts. The run is still waiting, so the first request was
-            // interrupted before it resumed the execution. This request completes it.
-            Err(ApprovalError::Decided(before))
-                if before.decision == decision && before.plan_digest == *digest =>
-            {
-                Ok(())
-            }
-            Err(error) => Err(error.into()),
-            Ok(_) => Ok(()),
-        }
+        unless_same(recorded, approved, plan)
     }
+}
 
-    /// Refuses an approval once if an earlier estate has raised an objection since the plan was
-    /// shown. A plan that goes ahead of a stage also needs an override.
-    pub(crate) async fn check_earlier_estates(
-        &self,
-        run: &Run,
-        overrides: bool,
-    ) -> Result<(), ApiError> {
-        let origin =
-            Box::pin(objections::recheck(&self.states, &self.deployment, run, Plan::Shown)).await?;
-        let gaps = origin.promotion.as_ref().and_then(Promotion::warning);
-        let run = run.id.to_string();
-        if origin.has_new_objection {
-            let show = |origin: &mut Origin| origin.has_new_objection = false;
-            self.states.change_origin(&origin.estate, &origin.run, show).await?;
-            let hold = (!origin.hold.is_empty()).then(|| origin.hold.warning(None));
-            let warnings: Vec<String> = hold.into_iter().chain(gaps).collect();
-            return Err(ApiError::StagesChanged { run, warning: warnings.join("\n") });
+/// The first decision counts. If the run still waits after the same one, the first request was
+/// interrupted or the run has a new warning, and this request completes it.
+fn unless_same(
+    recorded: Result<Approval, ApprovalError>,
+    decision: Decision,
+    plan: &PlanReference,
+) -> Result<(), ApiError> {
+    match recorded {
+        Err(ApprovalError::Decided(before))
+            if before.decision == decision && before.plan_digest == plan.plan_digest =>
+        {
+            Ok(())
         }
-        match gaps {
-            Some(warning) if !overrides => Err(ApiError::NeedsOverride { run, warning }),
-            _ => Ok(()),
-        }
+        recorded => Ok(recorded.map(drop)?),
     }
 }
 

@@ -4,6 +4,7 @@ use super::{ApiRequest, ApiResponse, LARGEST_UPLOAD};
 use crate::login_error::LoginError;
 use crate::responses::{Refusal, RefusedPlan};
 use project_settings::secrets::SecretError;
+use run_control::order::OrderError;
 use run_model::deployment::Action;
 use run_step::environment::function::FunctionEnvironmentError;
 use run_store::approval::ApprovalError;
@@ -61,6 +62,15 @@ pub enum ApiError {
         /// The sender.
         principal: String,
     },
+    /// The principal may not restore the board.
+    #[error(
+        "permission denied: restoring the board needs the \"approve\" action on every estate; \
+         check [principals] in deployment.toml"
+    )]
+    MayNotRestore,
+    /// The board needs no restoring, or cannot be restored yet.
+    #[error("{0}")]
+    NotRestored(String),
     /// The request belongs to a trial, and does not match its grant.
     #[error(
         "permission denied: the request does not match settings/trial.json in the stack's bucket, \
@@ -260,6 +270,7 @@ impl ApiError {
             ApiError::Nobody | ApiError::Webhook(WebhookError::Unauthentic(_)) => 401,
             ApiError::ForeignPage
             | ApiError::NoTrialGrant
+            | ApiError::MayNotRestore
             | ApiError::NeedsSecondApproval { .. }
             | ApiError::Forbidden { .. }
             | ApiError::ForbiddenEverywhere { .. }
@@ -274,6 +285,7 @@ impl ApiError {
             | ApiError::NoOrigin { .. }
             | ApiError::NotRetryable { .. }
             | ApiError::NotStoppable { .. }
+            | ApiError::NotRestored(_)
             | ApiError::NoFinding => 409,
             ApiError::Execution(ExecutionError::NotWaiting) => 409,
             ApiError::Approval(
@@ -303,7 +315,11 @@ impl ApiError {
     pub(crate) fn message(&self) -> String {
         match self.status() {
             503 if self.is_invalid_settings() => INVALID_SETTINGS.to_owned(),
-            503 if !matches!(self, ApiError::Loading { .. }) => {
+            503 if !matches!(
+                self,
+                ApiError::Loading { .. } | ApiError::State(RunStateError::Board(_))
+            ) =>
+            {
                 "the deployment is temporarily unavailable; try again, and see the api function's \
                  log for the cause"
                     .to_owned()
@@ -332,5 +348,15 @@ impl ApiError {
         #[expect(clippy::let_underscore_must_use, reason = "writing to memory does not fail")]
         let _ = write_refusal_page(&message, back, &mut page);
         ApiResponse::page(status, page, Sends::Nothing)
+    }
+}
+
+impl From<OrderError> for ApiError {
+    fn from(error: OrderError) -> ApiError {
+        match error {
+            OrderError::State(error) => error.into(),
+            OrderError::Execution(error) => error.into(),
+            OrderError::Environment(error) => error.into(),
+        }
     }
 }

@@ -113,8 +113,7 @@ impl Api<'_> {
                 };
                 self.environment.clock.seconds() - state.unverified_request().requested >= seconds
             }
-            Status::WaitingForApproval => state.is_stopped(),
-            // A fetched run may be waiting for an upstream run.
+            // A preview may be waiting for an upstream one.
             Status::Fetched => state.is_stopped() && state.progress.task_token.is_some(),
             _ => false,
         }

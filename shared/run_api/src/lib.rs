@@ -4,6 +4,7 @@
 #![warn(clippy::let_underscore_must_use, clippy::unused_result_ok)]
 
 mod acknowledging;
+mod batch;
 mod browser;
 pub mod client;
 mod commands;
@@ -21,12 +22,14 @@ mod login;
 mod login_error;
 mod names;
 mod pages;
+mod placing;
 mod prefixes;
 mod reading;
 mod repetition;
 mod resources;
 mod response_size;
 pub mod responses;
+mod restoring;
 mod retrying;
 mod rollbacks;
 mod rollouts;
@@ -236,6 +239,7 @@ impl<'a> Api<'a> {
             Route::SubmitRollback { commit } => {
                 Box::pin(Rollbacks { api: self, request }.submit(&commit)).await
             }
+            Route::RestoreBoard => Box::pin(restoring::restore(self, request)).await,
             Route::ListEstates => self.list_estates(request).await,
             Route::ShowDrift { estate } => self.show_drift(request, &estate).await,
             Route::CheckDrift { estate } => self.check_drift(request, &estate).await,

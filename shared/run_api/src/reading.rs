@@ -5,13 +5,18 @@ use super::estate_status::{EstateFacts, hold_notice};
 use super::finishing::RecoveryAge;
 use super::names::named;
 use super::{Api, ApiRequest, ApiResponse, response_size};
+use crate::placing::place;
 use crate::responses::{EstateFindings, EstateList, EstateView, RunDetails, RunList, RunView};
 use engine_model::environment::identifiers::RunId;
 use run_control::run_log::run_log;
+use run_model::board::View;
 use run_model::deployment::Action;
+use run_model::placement::Placement;
 use run_model::reference::EstateReference;
 use run_model::run::Run;
+use run_model::run::lifecycle;
 use run_store::drift::FindingsRecord;
+use run_store::standing::is_rolled_back;
 use run_store::states::RunStateError;
 use run_store::summary::{ReadBudget, RunSummary};
 use std::collections::BTreeMap;
@@ -28,10 +33,20 @@ impl Api<'_> {
         if let Err(error) = self.finish_of(&states, RecoveryAge::AFTER_TIMEOUT).await {
             tracing::warn!(%error, "cannot finish an interrupted request");
         }
-        let states = self.states.with_event_checks(&estate, states, LISTED).await?;
-        let ledger = self.states.ledger_view(&estate).await?;
-        let hold = hold_notice(&self.deployment, &estate, &ledger);
-        let standing = ledger.standing;
+        let mut states = self.states.with_event_checks(&estate, states, LISTED).await?;
+        let board = self.board_or_empty().await?;
+        let view = View::new(&board);
+        for state in &mut states {
+            if let Some(placement) =
+                Placement::new(&view, &self.deployment, state.unverified_request())
+            {
+                placement.copy_to(state.request_copy_mut());
+                lifecycle::place(state, &placement.turn);
+            }
+        }
+        let shown = self.states.shown_estate(&self.deployment, &view, &estate).await?;
+        let hold = hold_notice(&self.deployment, &estate, &shown);
+        let standing = shown.standing;
         let runs = states.iter().map(|state| RunView {
             rolled_back: standing.has_undone(&RunSummary::from_run(state)),
             ..RunView::from(state)
@@ -45,10 +60,13 @@ impl Api<'_> {
         request: &ApiRequest,
         run: &str,
     ) -> Result<ApiResponse, ApiError> {
-        let state = self.find_run(request, run).await?;
+        let mut state = self.find_run(request, run).await?;
+        let board = self.board_for(&state).await?;
+        let view = View::new(&board);
+        place(&view, &self.deployment, &mut state);
         let drift = self.states.drift_since_plan(&state).await?;
         if request.wants_page() {
-            return self.run_page(request, &state, drift.as_ref()).await;
+            return self.run_page(request, &view, &state, drift.as_ref()).await;
         }
         let stores = self.environment.stores(&state.estate.0).await?;
         let mut text = run_log(&state, &stores, request.address().as_deref()).await;
@@ -56,9 +74,9 @@ impl Api<'_> {
             text.push_str(&format!("Warning: {}\n", drift.warning()));
         }
         let (text, text_next_offset) = text_part(text, request.query.get("text_offset"))?;
-        let rolled_back = self.states.is_rolled_back(&state).await?;
+        let rolled_back = is_rolled_back(&board, &RunSummary::from_run(&state), &state.estate);
         let run = RunView { rolled_back, ..RunView::from(&state) };
-        let approval_refusal = self.approval_refusal(request, &state).await;
+        let approval_refusal = self.approval_refusal(request, &view, &state).await;
         let body =
             RunDetails { run, text, text_next_offset, drifted_since_plan: drift, approval_refusal };
         Ok(ApiResponse::json(200, &body))
@@ -154,10 +172,13 @@ impl Api<'_> {
             summaries = overview.estates;
         }
         let now = self.environment.clock.seconds();
-        for (estate, ledger) in self.states.ledger_views(&readable).await? {
+        let board = self.board().await?;
+        let view = View::new(&board);
+        for (estate, shown) in self.states.shown_estates(&self.deployment, &view, &readable).await?
+        {
             let status = summaries.get(&estate).map(|runs| {
                 let deployment = &self.deployment;
-                EstateFacts { deployment, estate: &estate, ledger: &ledger, runs }.status(now)
+                EstateFacts { deployment, estate: &estate, shown: &shown, runs }.status(now)
             });
             let Ok(settings) = self.deployment.estate(&estate.0) else { continue };
             let repository = settings.repository.clone();
@@ -168,7 +189,7 @@ impl Api<'_> {
                 repository,
                 branch,
                 stage_position,
-                standing: ledger.standing,
+                standing: shown.standing,
                 status,
             });
         }

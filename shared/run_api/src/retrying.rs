@@ -7,6 +7,8 @@ use super::starting::started_response;
 use super::{Api, ApiRequest, ApiResponse};
 use engine_model::environment::identifiers::{Principal, RunId};
 use run_model::author::{Author, Retried};
+use run_model::board::{Board, PushView, View};
+use run_model::carried::pushes;
 use run_model::deployment::Action;
 use run_model::hold::HoldReason;
 use run_model::ids::derived_id;
@@ -58,14 +60,14 @@ impl Api<'_> {
             }
         };
         // A repair of drift leaves out later commits on purpose.
-        if kind == RunKind::Submitted && !earlier.wants_applied_commit {
-            let ledger = self.states.ledger(&state).await?;
-            if let Some(later) = ledger.later_commit(&state.facts()) {
-                let reason = format!(
-                    "the later commit {later} has changed the estate, and may revert this one; use `plumb submit -apply` with the branch"
-                );
-                return Err(refusal(&state, &reason));
-            }
+        if kind == RunKind::Submitted
+            && !earlier.wants_applied_commit
+            && let Some(later) = later_commit(&self.board().await?, &state)
+        {
+            let reason = format!(
+                "the later commit {later} has changed the estate, and may revert this one; use `plumb submit -apply` with the branch"
+            );
+            return Err(refusal(&state, &reason));
         }
         let mut origin = self.new_origin(run, estate, kind, source, principal);
         origin.request_id = request.id();
@@ -174,4 +176,17 @@ pub(super) fn is_retryable(status: Status) -> bool {
 
 fn refusal(state: &Run, reason: &str) -> ApiError {
     ApiError::NotRetryable { run: state.id.to_string(), why: reason.to_owned() }
+}
+
+/// The newest unapplied push that is known to have changed the estate since a run's commit.
+fn later_commit(board: &Board, run: &Run) -> Option<String> {
+    let own = board.push_of(&run.estate, &run.commit()?.sha)?;
+    let view = View::new(board);
+    let possible = view.possible_concerns(&run.estate);
+    let lacked = view.lacked(&run.estate);
+    let is_known =
+        |push: &PushView<'_>| view.concerns(&run.estate, push.at) && !possible.contains(push);
+    let later = pushes(&lacked).rfind(|push| push.at > own && is_known(push))?;
+    // A rollback lacks later commits on purpose.
+    run.request.rollback.is_none().then(|| later.commit.to_owned())
 }

@@ -7,19 +7,19 @@ use crate::rollouts::{AT_ONCE, in_turn};
 use crate::{Api, ApiRequest, ApiResponse};
 use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
-use run_control::order::Graph;
+use run_control::order::{Graph, place};
+use run_model::board::{Board, Kind, News, Request, View};
 use run_model::branch_log::BranchLog;
+use run_model::carried::History;
 use run_model::deployment::Action;
 use run_model::ids::{derived_id, is_commit_prefix};
 use run_model::kind::RunKind;
-use run_model::ledger::{Ledger, OpenRun};
 use run_model::reference::{EstateReference, Mode};
-use run_model::rollback::Rollback;
+use run_model::rollback::undoes;
 use run_model::run::StoredRun;
-use run_model::run_facts::Scope;
 use run_model::source::RevisionName;
 use run_model::status::Status;
-use run_store::ledger::branch::{Branch, follower};
+use run_store::history::branch::{Branch, follower};
 use run_store::tally::{Event, EventKind, TallyId};
 use serde::Deserialize;
 use std::collections::btree_map::Entry;
@@ -36,11 +36,12 @@ struct Body {
 }
 
 /// The history of the estates whose branch has a commit.
-struct History {
+struct Histories {
     commit: String,
     /// In the order of their stages and dependencies.
-    estates: Vec<(EstateReference, Branch, Ledger)>,
+    estates: Vec<(EstateReference, Branch)>,
     logs: BTreeMap<Branch, BranchLog>,
+    board: Board,
 }
 
 /// Answers one request about a rollback.
@@ -60,7 +61,7 @@ impl Rollbacks<'_> {
             }
             None => api.queried_estates(request)?,
         };
-        let view = self.view(&self.history(commit, estates).await?).await?;
+        let view = self.view(&self.history(commit, estates, api.board().await?).await?).await?;
         if !request.is_from_browser() {
             return Ok(ApiResponse::json(200, &view));
         }
@@ -72,24 +73,38 @@ impl Rollbacks<'_> {
         Ok(ApiResponse::served(api.site(request)?.rollback_page(&page)))
     }
 
-    /// Every run is in its ledger before any starts, so each waits for the estates before it.
+    /// The board gets all runs as one request, so each waits for the estates before it.
     pub(crate) async fn submit(&self, commit: &str) -> Result<ApiResponse, ApiError> {
         let Rollbacks { api, request } = *self;
-        let history = self.history(commit, self.named_estates()?).await?;
-        let mut view = self.view(&history).await?;
+        let estates = self.named_estates()?;
         let submission = api.new_run_id(request);
+        let client = api.client(format!("rollback {submission}"));
+        let mut history = self.history(commit, estates, client.open().await?).await?;
+        for (branch, log) in &history.logs {
+            history.board = client.note_log(history.board, branch, log.clone()).await?.0;
+        }
+        let mut view = self.view(&history).await?;
         let parts: BTreeMap<&str, &RollbackEstate> =
             view.estates.iter().map(|part| (part.estate.as_str(), part)).collect();
         let mut entries = Vec::new();
-        for (estate, branch, ledger) in &history.estates {
+        let mut new_runs = BTreeMap::new();
+        for (estate, branch) in &history.estates {
             let Some(part) = parts.get(estate.0.as_str()) else { continue };
             let run = match &part.run {
                 Some(run) => RunId::from_stored(run.as_str()),
-                None => derived_id(&["rollback", submission.as_str(), estate.0.as_str()]),
+                None => {
+                    let run = derived_id(&["rollback", submission.as_str(), estate.0.as_str()]);
+                    new_runs.insert(estate.clone(), run.clone());
+                    run
+                }
             };
-            entries.push(self.enter(&history, (estate, branch, ledger), run));
+            entries.push(self.enter(&history.commit, estate, branch, run));
         }
         let runs: Vec<StoredRun> = iter(entries).buffered(AT_ONCE).try_collect().await?;
+        for run in runs.iter().filter(|run| run.status() != Status::Requested) {
+            new_runs.remove(&run.estate);
+        }
+        client.submit(&history.requests(&new_runs, api.environment.clock.seconds())).await?;
         let starts: Vec<_> = runs.iter().map(|run| api.execute(run)).collect();
         iter(starts).buffered(AT_ONCE).try_collect::<Vec<_>>().await?;
         for (part, run) in view.estates.iter_mut().zip(&runs) {
@@ -125,65 +140,74 @@ impl Rollbacks<'_> {
         Ok(estates)
     }
 
+    /// `board` must have been read before this call.
     async fn history(
         &self,
         commit: &str,
         estates: Vec<EstateReference>,
-    ) -> Result<History, ApiError> {
+        board: Board,
+    ) -> Result<Histories, ApiError> {
         let Api { states, deployment, .. } = self.api;
-        let graph = Graph::read(states, deployment).await?;
+        let graph = Graph::from_board(&board, deployment);
         let mut followers = Vec::new();
         for estate in in_turn(&graph, deployment, &estates.into_iter().collect()) {
             followers
                 .extend(Branch::from_settings(deployment, &estate).map(|branch| (estate, branch)));
         }
-        let reads: Vec<_> =
-            followers.iter().map(|(estate, _)| states.shown_ledger(estate)).collect();
-        let ledgers: Vec<Ledger> = iter(reads).buffered(AT_ONCE).try_collect().await?;
         let mut logs = BTreeMap::new();
         for (_, branch) in &followers {
             if let Entry::Vacant(entry) = logs.entry(branch.clone()) {
-                entry.insert(states.branch_log(branch).await?);
+                entry.insert(states.log_or_empty(Some(branch)).await?);
             }
         }
-        let mut logs: BTreeMap<Branch, BranchLog> =
-            logs.into_iter().filter_map(|(branch, log)| Some((branch, log?))).collect();
         let commit = only_commit(&logs, commit)?;
-        logs.retain(|_, log| log.place(&commit).is_some());
-        let mut estates = Vec::new();
-        for ((estate, branch), ledger) in followers.into_iter().zip(ledgers) {
-            if logs.contains_key(&branch) {
-                estates.push((estate, branch, ledger));
-            }
-        }
-        Ok(History { commit, estates, logs })
+        logs.retain(|_, log| log.keeps(&commit));
+        followers.retain(|(_, branch)| logs.contains_key(branch));
+        Ok(Histories { commit, estates: followers, logs, board })
     }
 
-    async fn view(&self, history: &History) -> Result<RollbackView, ApiError> {
+    /// Tries the rollback on a copy of the board.
+    async fn view(&self, histories: &Histories) -> Result<RollbackView, ApiError> {
+        let Api { states, deployment, .. } = self.api;
+        let Histories { commit, estates, logs, board } = histories;
+        let names: Vec<_> = estates.iter().map(|(estate, _)| estate.clone()).collect();
+        let records = states.estate_records(&names, usize::MAX).await?;
+        let trial =
+            |estate: &EstateReference| derived_id(&["trial of a rollback", estate.0.as_str()]);
+        let runs = names.iter().map(|estate| (estate.clone(), trial(estate))).collect();
+        let mut after = board.clone();
+        after.decide(&histories.requests(&runs, states.clock().seconds()));
+        let (before, after) = (&View::new(board), &View::new(&after));
+
         let mut view = RollbackView {
-            commit: history.commit.clone(),
+            commit: commit.clone(),
             estates: Vec::new(),
             left_out: Vec::new(),
             unaffected: Vec::new(),
         };
-        for (reference, branch, ledger) in &history.estates {
-            let estate = reference.0.to_string();
-            let may_plan = self.api.permitted(self.request, Action::Plan, reference).is_ok();
-            match self.rollback(history, reference, branch).undoes(ledger.clone()) {
+        for (name, branch) in estates {
+            let estate = name.0.to_string();
+            let (Some(run), Some(record)) = (after.run(name, &trial(name)), records.get(name))
+            else {
+                view.unaffected.push(estate);
+                continue;
+            };
+            let follower = follower(deployment, name);
+            let history = History { view: after, name, follower, record, log: &logs[branch] };
+            let may_plan = self.api.permitted(self.request, Action::Plan, name).is_ok();
+            match undoes(board, history, &run, commit) {
                 Ok(changes) if changes.is_empty() => view.unaffected.push(estate),
                 Ok(_) if !may_plan => {
                     let reason = "you lack the action \"plan\"".to_owned();
                     view.left_out.push(LeftOutEstate { estate, reason });
                 }
                 Ok(changes) => {
-                    let is_same = |open: &&OpenRun| {
-                        open.is_live_rollback()
-                            && open.scope == Scope::Full
-                            && open.commit.as_ref() == Some(&history.commit)
+                    let is_same = |id: &&RunId| {
+                        let open = before.run(name, id);
+                        open.is_some_and(|it| it.kind == Kind::Full && it.commit == Some(commit))
                     };
-                    let same = ledger.runs().iter().filter(is_same);
-                    let run = self.api.states.runs_in_flight(reference, same).await?.pop();
-                    let run = run.map(|run| run.id.to_string());
+                    let open = before.estate(name).map(|facts| facts.runs).unwrap_or_default();
+                    let run = open.into_iter().rfind(is_same).map(RunId::to_string);
                     view.estates.push(RollbackEstate { estate, undoes: changes.lines(), run });
                 }
                 Err(reason) => {
@@ -194,48 +218,48 @@ impl Rollbacks<'_> {
         Ok(view)
     }
 
-    fn rollback<'r>(
-        &'r self,
-        history: &'r History,
-        estate: &'r EstateReference,
-        branch: &Branch,
-    ) -> Rollback<'r> {
-        let estate = follower(&self.api.deployment, estate);
-        Rollback { estate, log: &history.logs[branch], commit: &history.commit }
-    }
-
-    /// Records an estate's run, unless it exists, and lists it in its ledger and its rollout.
+    /// Records an estate's run, unless it exists, and lists it in its rollout.
     async fn enter(
         &self,
-        history: &History,
-        (estate, branch, read): (&EstateReference, &Branch, &Ledger),
+        sha: &str,
+        estate: &EstateReference,
+        branch: &Branch,
         run: RunId,
     ) -> Result<StoredRun, ApiError> {
         let api = self.api;
         let principal = api.permitted(self.request, Action::Plan, estate)?;
-        let source = api.revision(estate, RevisionName::Hash(history.commit.clone()))?;
-        let commit = branch.commit(history.commit.clone());
+        let source = api.revision(estate, RevisionName::Hash(sha.to_owned()))?;
+        let commit = branch.commit(sha.to_owned());
         let tally = TallyId::for_commit(&commit, Mode::Deploy);
         let mut origin = api.new_origin(run, estate.clone(), RunKind::Submitted, source, principal);
-        // The log has the commit, and `fetch` checks again that it is on the branch.
+        // The log has the commit, so it is on the branch.
         origin.commit = Some(commit);
-        let facts = origin.facts();
         let (state, _) = api.states.begin_run(origin).await?;
-        if state.status() != Status::Requested {
-            return Ok(state);
+        if state.status() == Status::Requested {
+            api.states.add_event(&tally, &Event::from_run(&state, EventKind::Joined), "").await?;
         }
-        let rollback = self.rollback(history, estate, branch);
-        let enter = |ledger: &mut Ledger| {
-            // A ledger that has moved since may be ahead of the log.
-            if ledger.position() == read.position()
-                || ledger.position() == Some(rollback.log.head())
-            {
-                rollback.enter(ledger, facts.clone());
-            }
-        };
-        api.states.change_ledger_of(estate, Some(&branch.name), enter).await?;
-        api.states.add_event(&tally, &Event::from_run(&state, EventKind::Joined), "").await?;
         Ok(state)
+    }
+}
+
+impl Histories {
+    /// The rollback of some of the estates, as one request for each branch.
+    fn requests(&self, runs: &BTreeMap<EstateReference, RunId>, now: i64) -> Vec<News> {
+        let mut news = Vec::new();
+        for (branch, log) in &self.logs {
+            let estates = self.estates.iter().filter(|(_, own)| own == branch);
+            let runs =
+                estates.filter_map(|(name, _)| Some((name.clone(), runs.get(name)?.clone())));
+            news.push(News::Requested(Request {
+                at: now,
+                runs: runs.collect(),
+                commit: place(log, &self.board, branch, self.commit.clone()),
+                kind: Kind::Full,
+                is_rollback: true,
+                saved_plan: None,
+            }));
+        }
+        news
     }
 }
 
@@ -246,7 +270,7 @@ fn only_commit(logs: &BTreeMap<Branch, BranchLog>, name: &str) -> Result<String,
     if is_commit_prefix(&prefix) || RevisionName::of_hash(&prefix).is_some() {
         for log in logs.values() {
             let positions = log.positions_with(&prefix).into_iter();
-            commits.extend(positions.filter(|sha| log.place(sha).is_some()));
+            commits.extend(positions.filter(|sha| log.keeps(sha)));
         }
     }
     match Vec::from_iter(commits)[..] {

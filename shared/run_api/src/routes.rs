@@ -5,7 +5,7 @@ use super::error::ApiError;
 use views::page::ESTATE_IN_QUERY;
 
 /// Every method and path, as in the stack template and the OpenAPI description.
-pub const ROUTES: [(&str, &str); 33] = [
+pub const ROUTES: [(&str, &str); 34] = [
     ("POST", "/webhooks/github"),
     ("POST", "/webhooks/gitlab"),
     ("POST", "/webhooks/gitea"),
@@ -23,6 +23,7 @@ pub const ROUTES: [(&str, &str); 33] = [
     ("POST", "/rollouts/{commit}/reject"),
     ("GET", "/rollbacks/{commit}"),
     ("POST", "/rollbacks/{commit}"),
+    ("POST", "/board/restore"),
     ("GET", "/estates"),
     ("GET", "/estates/{estate}/drift"),
     ("POST", "/estates/{estate}/drift"),
@@ -78,6 +79,8 @@ pub enum Route {
     ShowRollback { commit: String },
     /// Roll several estates back to a commit.
     SubmitRollback { commit: String },
+    /// Replace a board that is missing or damaged.
+    RestoreBoard,
     /// The estates.
     ListEstates,
     /// The latest drift findings of an estate.
@@ -193,6 +196,7 @@ impl Route {
             }
             ("GET", ["rollbacks", commit]) => Route::ShowRollback { commit: owned(commit)? },
             ("POST", ["rollbacks", commit]) => Route::SubmitRollback { commit: owned(commit)? },
+            ("POST", ["board", "restore"]) => Route::RestoreBoard,
             ("GET", ["estates"]) => Route::ListEstates,
             ("GET", ["estates", estate, "drift"]) => Route::ShowDrift { estate: owned(estate)? },
             ("POST", ["estates", estate, "drift"]) => Route::CheckDrift { estate: owned(estate)? },

@@ -7,18 +7,22 @@ use super::run_request::RunRequest;
 use super::{Api, ApiRequest, ApiResponse};
 use crate::responses::Started;
 use engine_model::environment::identifiers::{Principal, RunId};
+use run_control::order;
 use run_model::approvers::Occasion;
+use run_model::board::{Board, News, Request, RequestedCommit, View};
 use run_model::deployment::Action;
 use run_model::ids::derived_id;
 use run_model::kind::RunKind;
 use run_model::options::RunOptions;
 use run_model::origin::Origin;
+use run_model::placement::Placement;
 use run_model::reference::EstateReference;
 use run_model::run::StoredRun;
-use run_model::run_facts::{RunFacts, Trigger};
+use run_model::run::lifecycle::Turn;
 use run_model::source::{Revision, RevisionName, RunSource};
 use run_model::state::NewRun;
 use run_store::approval::{self, Decision};
+use run_store::history::branch::Branch;
 use run_store::journal::JournalEntry;
 use run_store::states::RunStateError;
 use serde::Deserialize;
@@ -287,6 +291,24 @@ impl Api<'_> {
         })
     }
 
+    /// The news of a run that brings the plan of an earlier one.
+    async fn saved_plan_request(&self, board: &Board, new: &Origin) -> Result<News, ApiError> {
+        let planner = new.planned_by.as_ref().unwrap_or(&new.run);
+        let rendering = self.states.rendering(&new.estate, planner).await?;
+        let saved_plan = rendering.and_then(|it| it.on_board).ok_or_else(|| {
+            let why = "its plan was made before the deployment was upgraded; plan again".to_owned();
+            ApiError::NotRetryable { run: planner.to_string(), why }
+        })?;
+        let mut commit = RequestedCommit::Head;
+        if let Some(own) = &new.commit {
+            let branch = Branch::from_commit(own);
+            let log = self.states.log_or_empty(Some(&branch)).await?;
+            commit = order::place(&log, board, &branch, own.sha.clone());
+        }
+        let request = order::request(new, commit, self.environment.clock.seconds());
+        Ok(News::Requested(Request { saved_plan: Some(Box::new(saved_plan)), ..request }))
+    }
+
     /// Applies a plan that an earlier run made. The request counts as an approval, so the caller
     /// must be allowed to approve if the plan needs one.
     pub(super) async fn apply_plan(
@@ -306,7 +328,7 @@ impl Api<'_> {
         }
         let plan_run =
             self.states.read_with_rendering(&estate, &RunId::from_stored(&*body.run)).await?;
-        let mut origin = plan_run
+        let origin = plan_run
             .origin()
             .cloned()
             .ok_or_else(|| ApiError::NoOrigin { run: body.run.clone() })?;
@@ -318,37 +340,42 @@ impl Api<'_> {
                 reference.id.as_str() == plan && reference.plan_digest == body.plan_digest
             })
             .ok_or_else(|| ApiError::NoPlan { run: body.run.clone(), plan: plan.to_owned() })?;
-        let facts = RunFacts { trigger: Trigger::SavedPlan, ..plan_run.facts() };
-        if let Some(later) = self.states.ledger(&plan_run).await?.rollback_of(&facts) {
-            // The apply's own check misses a later commit whose run had nothing to do.
-            if origin.rollback.is_none() {
-                let why = format!(
-                    "its plan is stale, because the later commit {later:.7} has been applied since. \
-                     Only to undo that commit, plan again with `plumb submit -apply {:.7}`",
-                    facts.commit.unwrap_or_default()
-                );
-                return Err(ApiError::NotRetryable { run: body.run, why });
+        let mut new = origin.applying(run, reference.clone(), self.environment.clock.seconds());
+        let client = self.client(format!("request {}", new.run)).as_execution(new.run.as_str());
+        let board = client.open().await?;
+        let mut news = vec![self.saved_plan_request(&board, &new).await?];
+        let mut after = board.clone();
+        after.decide(&news);
+        let view = View::new(&after);
+        // The board ends a stale plan at once.
+        if let Some(placement) = Placement::new(&view, &self.deployment, &new)
+            && placement.turn != Turn::Admitted
+        {
+            let waits = matches!(placement.turn, Turn::Waiting { needs_person: true, .. });
+            if waits {
+                let (states, deployment) = (&self.states, &self.deployment);
+                let before = &View::new(&board);
+                approval::check(
+                    states,
+                    deployment,
+                    before,
+                    &plan_run,
+                    principal,
+                    Occasion::SavedPlan,
+                )
+                .await?;
             }
-            origin.rollback = Some(later);
+            self.check_shown(&origin, &placement, body.overrides).await?;
+            placement.copy_to(&mut new);
+            let (estate, run) = (estate.clone(), new.run.clone());
+            news.extend(placement.shown.map(|shown| News::Approved { estate, run, shown }));
         }
-        if origin.needs_approval(self.deployment.approvals(&estate.0)) {
-            approval::check(
-                &self.states,
-                &self.deployment,
-                &plan_run,
-                principal,
-                Occasion::SavedPlan,
-            )
-            .await?;
-        }
-        self.check_earlier_estates(&plan_run, body.overrides).await?;
-        let new = origin.applying(run, reference.clone(), self.environment.clock.seconds());
-        // Record the approval first, so that the run is already approved if another request has to
-        // start it.
+        // Record the approval first, so that the run is already approved when the board admits it.
         let states = &self.states;
         let approved = Decision::Approved;
         approval::record(states, &new.estate, &new.run, &reference, approved, principal).await?;
         let (state, _) = states.begin_run(new).await?;
+        client.submit(&news).await?;
         self.execute(&state).await?;
         // This run has started, so a failure here is ignored. The next request retries the work.
         if let Err(error) = self.finish(&state.estate).await {

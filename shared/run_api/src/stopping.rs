@@ -7,6 +7,7 @@ use super::{Api, ApiRequest, ApiResponse};
 use crate::responses::Decision;
 use engine_model::environment::identifiers::{Principal, RunId};
 use run_control::effects;
+use run_model::board::News;
 use run_model::deployment::Action;
 use run_model::origin::Origin;
 use run_model::run::Run;
@@ -58,7 +59,6 @@ impl Api<'_> {
         if self.cancel_unless_applying(request, &state, principal).await? {
             Ok(decided(request, &state, Decision::Cancelled))
         } else if state.origin().is_some() {
-            self.states.stop_in_ledger(&state).await?;
             Ok(decided(request, &state, Decision::Stopping))
         } else {
             Err(ApiError::NotStoppable { run: run.to_string() })
@@ -85,8 +85,9 @@ impl Api<'_> {
             handled => handled?,
         };
         let is_cancelled = cancelled.state.status() != Status::Applying;
-        if is_cancelled {
-            self.states.decline_in_ledger(state).await?;
+        if is_cancelled && state.kind().applies() {
+            let declined = News::Declined { estate: state.estate.clone(), run: state.id.clone() };
+            self.client(format!("cancellation {}", state.id)).submit(&[declined]).await?;
         }
         effects::perform(self.executions, cancelled.effect).await?;
         Ok(is_cancelled)

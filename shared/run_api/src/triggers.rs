@@ -17,7 +17,8 @@ use run_model::reference::Mode;
 use run_model::source::{Revision, RevisionName, RunSource};
 use run_model::state::NewRun;
 use run_model::sweep::SweepReference;
-use run_store::ledger::branch::Branch;
+use run_store::board::BoardStore;
+use run_store::history::branch::Branch;
 use run_store::states::RunStateError;
 use run_store::sweep;
 use serde_json::json;
@@ -81,23 +82,17 @@ impl Api<'_> {
         Ok(received)
     }
 
-    /// Starts an execution that compares every followed branch with its estates, and starts the
-    /// runs that they lack. Repeating an `occasion`, such as a schedule's time, starts nothing new.
-    /// Also cancels the runs of removed estates.
+    /// Starts the check of the branches and the board, unless there is nothing to check. Repeating
+    /// an `occasion`, such as a schedule's time, starts nothing new.
     ///
     /// # Errors
     /// If the execution cannot be started.
     pub async fn reconcile(&self, occasion: &str) -> Result<(), ApiError> {
-        let estates = self.states.estates_with_ledgers().await?;
-        let has_ledgers = !estates.is_empty();
-        for effect in self.states.cancel_runs_of_removed(&self.deployment, estates).await? {
-            run_control::effects::perform(self.executions, Some(effect)).await?;
-        }
-        if Branch::all_followed(&self.deployment).is_empty() {
-            // Otherwise the check of the branches does this.
-            if has_ledgers {
-                self.states.renew_ledgers().await?;
-            }
+        let board = self.board().await?;
+        BoardStore::new(&self.states).renew().await.map_err(RunStateError::from)?;
+        let is_followed =
+            Branch::all(&self.deployment).iter().any(|it| it.is_followed(&self.deployment));
+        if !is_followed && board.open_runs().next().is_none() && board.jobs().is_empty() {
             return Ok(());
         }
         let id = derived_id(&["reconcile", occasion]);

@@ -2,28 +2,29 @@
 //! `plumb serve` uses the same code.
 
 use crate::build_quota::{RefusalInvocation, after_refusal};
-use crate::effects::end_wait;
+use crate::effects;
+use crate::jobs::{BeginInvocation, JobAnswer, Jobs, PlannedInvocation, Services};
 use crate::notify::{DeliveryInvocation, NotifyError, Outbox, OutboxResponse, listeners};
+use crate::order::{BoardClient, ReconcileRequest};
 use crate::order::{
     Coordinator, OrderAction, OrderAnswer, OrderInvocation, ReconcileInvocation, StartInvocation,
     Starter,
 };
-use crate::render::{
-    EarlyRenderInvocation, RenderInvocation, Rendered, render, render_early, wants_early_plan,
-};
-use crate::report::report;
+use crate::render::{RenderInvocation, render};
+use crate::report::{notify, record_end};
 use crate::sweep::report_sweep;
 use crate::trial;
 use crate::window::{WindowAnswer, WindowInvocation, Windows};
 use aws_config::SdkConfig;
-use run_model::reference::{Answer, Mode, Outcome, ReportInvocation, RunReference};
+use run_model::reference::{Answer, Mode, ReportInvocation, RunReference};
+use run_model::run::lifecycle::{Effect, Stop};
 use run_model::runner::StepAnswer;
 use run_model::sweep::{SweepAnswer, SweepEnd, SweepInvocation};
 use run_model::trial::is_trial;
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
 use run_step::logging::{self, Subject};
-use run_store::tally::EventKind;
+use run_store::states::RunStates;
 use serde::{Deserialize, Serialize};
 use state_machine::executions::Executions;
 use vcs::host::RepositoryHosts;
@@ -32,12 +33,13 @@ use vcs::repository::Repositories;
 #[derive(Debug, Deserialize)]
 #[serde(
     untagged,
-    expecting = "expected {announce}, {render, response}, {render_early, response}, {order, run}, {run, outcome}, {run, step, refusal}, {drift}, {delivery}, {window}, {reconcile} or {start_runs} from the state machine"
+    expecting = "expected {announce}, {begin}, {planned, response}, {render, response}, {order, run}, {run, outcome}, {run, step, refusal}, {drift}, {delivery}, {window}, {reconcile} or {start_runs} from the state machine"
 )]
 pub enum Request {
     Announce(AnnounceInvocation),
     Render(RenderInvocation),
-    RenderEarly(EarlyRenderInvocation),
+    Begin(BeginInvocation),
+    Planned(PlannedInvocation),
     Order(OrderInvocation),
     Report(ReportInvocation),
     Sweep(SweepInvocation),
@@ -46,6 +48,15 @@ pub enum Request {
     Reconcile(ReconcileInvocation),
     StartRuns(StartInvocation),
     Refusal(RefusalInvocation),
+    OldWait(OldWaitInvocation),
+}
+
+/// An execution from before the board is about to wait for an approval, which would never come.
+#[derive(Debug, Deserialize)]
+pub struct OldWaitInvocation {
+    run: RunReference,
+    task_token: String,
+    machine: String,
 }
 
 /// The request to give the commit of a preview its pending status.
@@ -67,18 +78,20 @@ impl Request {
                 Subject::for_run("set the pending status", &request.announce)
             }
             Request::Render(RenderInvocation { run, .. })
-            | Request::RenderEarly(EarlyRenderInvocation { run, .. }) => {
+            | Request::Planned(PlannedInvocation { planned: run, .. }) => {
                 Subject::for_step("render", run)
             }
+            Request::Begin(request) => Subject::for_run("check upstream estates", &request.begin),
             Request::Order(OrderInvocation { order, run, .. }) => {
                 let step = match order {
                     OrderAction::Check => "check upstream estates",
                     OrderAction::Wait => "wait for an upstream estate",
-                    OrderAction::FollowUp => "follow up",
+                    OrderAction::FollowUp => "report",
                 };
                 Subject::for_run(step, run)
             }
-            Request::Report(request) => Subject::for_step("report", &request.run),
+            Request::Report(ReportInvocation { run, .. })
+            | Request::OldWait(OldWaitInvocation { run, .. }) => Subject::for_step("report", run),
             Request::Sweep(request) => {
                 Subject::for_task("report the drift scan", &request.drift.id)
             }
@@ -102,15 +115,15 @@ impl Request {
         match self {
             Request::Order(OrderInvocation { machine, .. })
             | Request::Announce(AnnounceInvocation { machine, .. })
+            | Request::Begin(BeginInvocation { machine, .. })
+            | Request::Planned(PlannedInvocation { machine, .. })
             | Request::Window(WindowInvocation { machine, .. })
+            | Request::OldWait(OldWaitInvocation { machine, .. })
             | Request::StartRuns(StartInvocation { machine, .. })
             | Request::Reconcile(ReconcileInvocation { machine, .. }) => Some(machine),
             Request::Report(ReportInvocation { machine, .. })
             | Request::Delivery(DeliveryInvocation { machine, .. }) => machine.as_deref(),
-            Request::Render(_)
-            | Request::RenderEarly(_)
-            | Request::Sweep(_)
-            | Request::Refusal(_) => None,
+            Request::Render(_) | Request::Sweep(_) | Request::Refusal(_) => None,
         }
     }
 }
@@ -119,26 +132,8 @@ impl Request {
 #[serde(untagged)]
 pub enum Response {
     Step(Answer),
-    /// The plan needs an approval, for which the state machine waits this long.
-    AwaitApproval {
-        #[serde(flatten)]
-        answer: Answer,
-        wait_seconds: i64,
-    },
-    /// The plan needs no separate validation.
-    ApplyAtOnce {
-        #[serde(flatten)]
-        answer: Answer,
-        apply_at_once: bool,
-    },
+    Job(JobAnswer),
     Order(OrderAnswer),
-    /// The run has to wait for other estates. The flag tells the state machine to make a
-    /// provisional plan meanwhile, which a person can approve in advance.
-    PlanEarly {
-        #[serde(flatten)]
-        answer: OrderAnswer,
-        plan_early: bool,
-    },
     Outbox(OutboxResponse),
     Sweep(SweepAnswer),
     Window(WindowAnswer),
@@ -149,13 +144,17 @@ impl Response {
     pub fn outcome(&self) -> logging::Outcome {
         use logging::Outcome;
         match self {
-            Response::Step(answer)
-            | Response::AwaitApproval { answer, .. }
-            | Response::ApplyAtOnce { answer, .. } => Outcome::from_answer(answer),
+            Response::Step(answer) => Outcome::from_answer(answer),
+            Response::Job(JobAnswer::AwaitsApproval { .. }) => Outcome::new("approval_required"),
+            Response::Job(JobAnswer::Done) => Outcome::new("waiting"),
+            Response::Job(JobAnswer::Ended { code: Some(code), .. }) => {
+                Outcome::new("failed").with_code(code)
+            }
+            Response::Job(_) => Outcome::success(),
             Response::Outbox(response) => {
                 response.answer.as_ref().map_or_else(Outcome::success, Outcome::from_answer)
             }
-            Response::Order(answer) | Response::PlanEarly { answer, .. } => match answer {
+            Response::Order(answer) => match answer {
                 OrderAnswer::Success => Outcome::success(),
                 OrderAnswer::Waiting => Outcome::new("waiting"),
                 OrderAnswer::Failed { code } => Outcome::new("failed").with_code(code),
@@ -201,6 +200,10 @@ impl Dispatcher<'_> {
         let Dispatcher { environment, hosts, sdk, api, .. } = *self;
         let mut failures = Vec::new();
         let can_start = request.machine().is_some();
+        let trial_run = match &request {
+            Request::Report(report) if is_trial(&report.run.estate.0) => Some(report.run.clone()),
+            _ => None,
+        };
         // Box the futures: they are large, and a step has a limited stack.
         let response = match request {
             Request::Announce(AnnounceInvocation { announce: run, .. }) => {
@@ -210,56 +213,37 @@ impl Dispatcher<'_> {
                 Response::Order(OrderAnswer::Success)
             }
             Request::Render(invocation) => {
-                let rendering = render(environment, invocation, Some(hosts));
-                let Rendered { answer, is_new_and_short } = Box::pin(rendering).await?;
-                match answer {
-                    answer @ Answer::Success { .. } if is_new_and_short => {
-                        Response::ApplyAtOnce { answer, apply_at_once: true }
-                    }
-                    answer @ Answer::ApprovalRequired { .. } => {
-                        let wait_seconds = hosts.deployment.plan_expiry().seconds();
-                        Response::AwaitApproval { answer, wait_seconds }
-                    }
-                    answer => Response::Step(answer),
-                }
+                Response::Step(Box::pin(render(environment, invocation)).await?)
             }
-            Request::RenderEarly(invocation) => {
-                Response::Step(Box::pin(render_early(environment, invocation, hosts)).await?)
+            Request::Begin(BeginInvocation { begin: run, .. }) => {
+                let work = async |jobs: &mut Jobs<'_>| Box::pin(jobs.begin(run)).await;
+                Response::Job(self.with_jobs(&mut failures, work).await?.0)
+            }
+            Request::Planned(PlannedInvocation { planned: run, response, .. }) => {
+                let work = async |jobs: &mut Jobs<'_>| Box::pin(jobs.planned(run, &response)).await;
+                Response::Job(self.with_jobs(&mut failures, work).await?.0)
             }
             Request::Order(invocation) => {
-                let action = invocation.order;
-                let run = invocation.run.clone();
-                // A run counts as held only after its early plan, so that the batched comment
-                // includes that plan.
-                if matches!(action, OrderAction::Wait) {
-                    let outbox = self.outbox(can_start).await?;
-                    failures.extend(Box::pin(outbox.present_early_plan(environment, &run)).await?);
-                    failures.extend(Box::pin(outbox.record_order(&run, EventKind::Held)).await?);
-                    failures.extend(outbox.start_executions(self.executions).await);
-                }
+                let (action, run) = (invocation.order, invocation.run.clone());
                 let answer = Box::pin(self.coordinator().await?.handle(invocation)).await?;
-                let plan_early = answer == OrderAnswer::Waiting
-                    && wants_early_plan(&environment.run_states().await?, hosts, &run).await?;
-                if let Some(kind) = event_of(action, &answer, plan_early) {
+                // The commit of a preview that a comment has requested is known only after `fetch`.
+                if action == OrderAction::Check && answer == OrderAnswer::Success {
                     let outbox = self.outbox(can_start).await?;
-                    failures.extend(Box::pin(outbox.record_order(&run, kind)).await?);
+                    failures.extend(Box::pin(outbox.announce_preview(&run)).await?);
                     failures.extend(outbox.start_executions(self.executions).await);
                 }
-                if plan_early {
-                    Response::PlanEarly { answer, plan_early }
-                } else {
-                    Response::Order(answer)
-                }
+                Response::Order(answer)
             }
             Request::Reconcile(invocation) => {
-                Box::pin(self.coordinator().await?.reconcile(invocation)).await?;
+                failures = Box::pin(self.check(invocation.reconcile)).await?;
                 Response::Order(OrderAnswer::Success)
             }
             Request::StartRuns(invocation) => {
                 let states = &environment.run_states().await?;
                 let deployment = &hosts.deployment;
                 let starter = Starter { states, deployment, executions: self.executions };
-                Box::pin(starter.compare_and_start(self.repositories, &invocation)).await?;
+                let client = &self.client(states, invocation.start_runs.to_string());
+                Box::pin(starter.compare_and_start(client, self.repositories, &invocation)).await?;
                 Response::Order(OrderAnswer::Success)
             }
             Request::Window(WindowInvocation { window, .. }) => {
@@ -267,41 +251,40 @@ impl Dispatcher<'_> {
                 let windows = Windows::new(&states, &hosts.deployment, self.executions);
                 Response::Window(windows.handle(&window).await?)
             }
+            Request::OldWait(OldWaitInvocation { task_token, .. }) => {
+                let wake = Effect::Wake { task_token, stop: Stop::Superseded };
+                effects::perform(self.executions, Some(wake)).await?;
+                Response::Job(JobAnswer::Done)
+            }
             Request::Refusal(invocation) => {
                 Response::Refusal(Box::pin(after_refusal(environment, invocation)).await?)
             }
-            Request::Report(invocation) if is_trial(&invocation.run.estate.0) => {
-                Response::Step(Box::pin(trial::report(environment, invocation)).await?)
+            Request::Report(invocation)
+                if matches!(invocation.run.mode, Mode::Deploy | Mode::Apply) =>
+            {
+                let work = async |jobs: &mut Jobs<'_>| Box::pin(jobs.end(invocation)).await;
+                match self.with_jobs(&mut failures, work).await? {
+                    (None, _) => Response::Job(JobAnswer::Done),
+                    (answer, outbox) => Response::Outbox(outbox.response(answer)),
+                }
             }
             Request::Report(invocation) => {
                 let outbox = self.outbox(can_start).await?;
+                let coordinator = self.coordinator().await?;
                 if invocation.run.mode == Mode::Plan {
-                    let coordinator = self.coordinator().await?;
                     for next in Box::pin(coordinator.before_report(&invocation)).await? {
                         failures
                             .extend(Box::pin(outbox.announce_preview(&next.reference())).await?);
                     }
                 }
+                let state = Box::pin(record_end(environment, invocation)).await?;
+                if can_start {
+                    Box::pin(coordinator.follow_up(&state)).await?;
+                }
                 let recipients = async |state| outbox.recipients(sdk, &state).await;
-                let task_token = invocation.task_token.clone();
-                let waiting =
-                    (invocation.outcome == Outcome::Waiting).then(|| invocation.run.clone());
-                let reporting = Box::pin(report(environment, invocation, api, recipients));
-                let reported = match reporting.await {
-                    Ok(reported) => reported,
-                    Err(error) => {
-                        end_wait(self.executions, task_token.as_deref(), error).await?;
-                        return Ok((Response::Outbox(outbox.response(None)), failures));
-                    }
-                };
+                let reported = Box::pin(notify(environment, state, api, recipients)).await?;
                 failures.extend(reported.failures);
                 failures.extend(outbox.start_executions(self.executions).await);
-                if let Some(run) = waiting
-                    && can_start
-                    && let Err(error) = Box::pin(self.coordinator().await?.after_plan(&run)).await
-                {
-                    tracing::warn!(%error, run = %run.run, "cannot update the order after a plan");
-                }
                 Response::Outbox(outbox.response(Some(reported.answer)))
             }
             Request::Delivery(invocation) => {
@@ -318,6 +301,9 @@ impl Dispatcher<'_> {
                 Response::Sweep(reported.answer)
             }
         };
+        if let (Some(run), Response::Outbox(_)) = (trial_run, &response) {
+            trial::mark_finished(environment, &run).await?;
+        }
         Ok((response, failures))
     }
 
@@ -330,19 +316,41 @@ impl Dispatcher<'_> {
     }
 
     async fn coordinator(&self) -> Result<Coordinator<'_>, StepError> {
-        let coordinator = Coordinator::open(self.environment, self.executions).await?;
-        Ok(coordinator.with_repositories(self.repositories))
+        Coordinator::open(self.environment, self.executions).await
     }
-}
 
-/// The event to record about a run after a check of its upstream estates or after its follow-up, if
-/// any. The pull request comment and the commit status for all estates are derived from these
-/// events.
-fn event_of(action: OrderAction, answer: &OrderAnswer, plans_early: bool) -> Option<EventKind> {
-    match (action, answer) {
-        (OrderAction::Check, OrderAnswer::Waiting) if plans_early => Some(EventKind::Joined),
-        (OrderAction::Check, OrderAnswer::Success) => Some(EventKind::Admitted),
-        (OrderAction::FollowUp, _) => Some(EventKind::Closed),
-        _ => None,
+    fn client<'c>(&'c self, states: &'c RunStates, sender: String) -> BoardClient<'c> {
+        BoardClient::new(self.environment, states, &self.hosts.deployment, self.executions, sender)
+    }
+
+    async fn with_jobs<T>(
+        &self,
+        failures: &mut Vec<NotifyError>,
+        work: impl AsyncFnOnce(&mut Jobs<'_>) -> Result<T, StepError>,
+    ) -> Result<(T, Outbox), StepError> {
+        let Dispatcher { environment, hosts, repositories, executions, sdk, api } = *self;
+        let services = Services { environment, hosts, repositories, executions, sdk, api };
+        let states = environment.run_states().await?;
+        let outbox = self.outbox(true).await?;
+        let mut jobs = Jobs { services, states: &states, outbox: &outbox, failures: Vec::new() };
+        let result = work(&mut jobs).await?;
+        failures.append(&mut jobs.failures);
+        failures.extend(outbox.start_executions(executions).await);
+        Ok((result, outbox))
+    }
+
+    /// A branch that cannot be examined does not keep the runs from being checked.
+    async fn check(&self, request: ReconcileRequest) -> Result<Vec<NotifyError>, StepError> {
+        let states = &self.environment.run_states().await?;
+        let client = self.client(states, request.id.to_string());
+        let examined = client.check_branches(self.repositories, request.branch.as_ref()).await;
+        let mut failures = Vec::new();
+        if request.branch.is_none() {
+            let outbox = self.outbox(true).await?;
+            let changed = Box::pin(client.check_runs()).await?;
+            failures.extend(Box::pin(outbox.refresh_commits(&request.id, changed)).await);
+            failures.extend(outbox.start_executions(self.executions).await);
+        }
+        examined.map(|()| failures)
     }
 }

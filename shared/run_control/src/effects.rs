@@ -1,7 +1,6 @@
 //! Starts or wakes an execution of the state machine when a change of a run's status calls for it.
 
 use run_model::run::lifecycle::{Effect, Stop};
-use run_step::error::StepError;
 use serde_json::json;
 use state_machine::executions::{ExecutionError, Executions};
 
@@ -18,24 +17,6 @@ pub async fn perform(
             unless_woken(executions.fail(&task_token, error_name(stop)).await)
         }
     }
-}
-
-/// Ends the wait that a stopped run was about to begin, if that is what `error` reports. Returning
-/// the error would end it too, but Lambda would count that as a failure and raise an alarm.
-///
-/// # Errors
-/// `error`, unless the wait was ended.
-pub(crate) async fn end_wait(
-    executions: &dyn Executions,
-    task_token: Option<&str>,
-    error: StepError,
-) -> Result<(), StepError> {
-    let (token, stop) = match (task_token, &error) {
-        (Some(token), StepError::Cancelled { .. }) => (token, Stop::Cancelled),
-        (Some(token), StepError::Superseded { .. }) => (token, Stop::Superseded),
-        _ => return Err(error),
-    };
-    executions.fail(token, error_name(stop)).await.map_err(|_| error)
 }
 
 /// The name by which the state machine's `Catch` rules know a stop.

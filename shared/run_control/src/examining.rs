@@ -7,8 +7,8 @@ use run_model::branch_log::{BranchLog, LoggedCommit, Move};
 use run_model::host_error::{HostError, HostErrorKind, RepositoryError};
 use run_model::settings_change::SettingsChange;
 use run_step::error::StepError;
-use run_store::ledger::branch::Branch;
-use run_store::ledger::log::StoredLog;
+use run_store::history::branch::Branch;
+use run_store::history::log::StoredLog;
 use run_store::states::RunStates;
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
@@ -79,7 +79,7 @@ impl Examiner<'_> {
                 }
                 Some(stored) => self.advance(stored.log.head(), &head).await?,
             };
-            if log.place(&head).is_some() {
+            if log.keeps(&head) {
                 return Ok(log);
             }
         }

@@ -1,6 +1,5 @@
 //! The fetch step: turns a commit or an upload into a stored source archive.
 
-mod admitting;
 mod cache;
 mod changes;
 mod checkout;
@@ -23,14 +22,16 @@ mod renames;
 mod requested_variables;
 mod scanned_modules;
 mod selection;
-mod shared_refs;
 mod submodules;
 mod three_way;
 mod title;
 pub mod tool_installation;
 
+use crate::revisions;
+use crate::shared_refs::SharedRefs;
 use crate::{origin, usage};
 use checkout::{Checkout, Oversized};
+use dependencies::Turn;
 use engine_model::plan::options::Variables;
 use engine_model::source::{self, Source};
 use language::diagnostics::{Diagnostic, Diagnostics};
@@ -40,10 +41,9 @@ use pinned_sources::PinnedSources;
 use run_model::changed_paths::ChangedPaths;
 use run_model::codes::UNTOUCHED;
 use run_model::deployment::DeployedEstate;
-use run_model::host_error::RepositoryError;
 use run_model::reference::{Answer, Invocation};
 use run_model::run::lifecycle::Event;
-use run_model::source::{Commit, Revision, RevisionName, RunSource};
+use run_model::source::{Commit, RunSource};
 use run_model::used_paths::UsedPaths;
 use run_step::environment::function::{FunctionEnvironment, OpenBundle, find_estate};
 use run_step::error::StepError;
@@ -52,8 +52,7 @@ use run_step::step::{Step, step};
 use run_step::{used_paths, variables};
 use run_store::artifact;
 use run_store::keys;
-use shared_refs::SharedRefs;
-use vcs::repository::{self, Repositories, Repository};
+use vcs::repository::Repositories;
 
 /// Fetches a run's configuration and its remote modules, checks that it is complete, and stores it
 /// by digest.
@@ -70,7 +69,7 @@ pub async fn fetch(
         step.origin()?;
         let repositories = &SharedRefs { repositories, states: step.states.clone() };
         let answer = work(step, repositories, network).await?;
-        if matches!(answer, Answer::Success { .. }) {
+        if matches!(answer, Answer::Success { .. } | Answer::Continue { .. }) {
             origin::record_archive(step, repositories).await?;
         }
         Ok(answer)
@@ -88,9 +87,6 @@ async fn work(
             let archive = artifact::get(&*step.stores.artifacts, &reference).await?;
             let files =
                 BundleFiles::from_archive(&*archive, ArchiveLayout::Plain, Bounds::default())?;
-            if step.state.kind().plans_and_applies() {
-                step.states.enter_in_ledger(&step.state).await?;
-            }
             let checkout = Checkout { files, ..Checkout::default() };
             return make_bundle(step, network, checkout, &PinnedSources::default(), None).await;
         }
@@ -106,16 +102,11 @@ async fn work(
         }
         RunSource::Revision(revision) => {
             let repository = repositories.open(&revision.repository).await?;
-            let commit = pin(step, &*repository, &revision).await?;
+            let commit = revisions::pin(step, &*repository, &revision).await?;
             (repository, commit)
         }
     };
-    if step.state.kind().plans_and_applies() {
-        // Box the future: it is large, and a step has a limited stack.
-        if let Some(end) = Box::pin(admitting::admit(step, &*repository, &commit)).await? {
-            return Ok(end);
-        }
-    } else if changes::is_unrelated_proposal(step, &*repository, &commit).await? {
+    if changes::is_unrelated_proposal(step, &*repository, &commit).await? {
         Box::pin(proposal::examine_unrelated(step, &*repository, &commit)).await?;
         let reason = "The pull request does not change any files that this estate uses.";
         let output = StepOutput::default().line(reason);
@@ -139,56 +130,6 @@ async fn work(
         return Box::pin(missing_estate::leave_to_worker(step)).await;
     }
     fetched
-}
-
-/// Resolves a branch, tag or hash to a commit and records it for the run. If the step is retried
-/// after the branch has moved, it still gets the commit that was recorded first.
-async fn pin(
-    step: &mut Step<'_>,
-    repository: &dyn Repository,
-    revision: &Revision,
-) -> Result<Commit, StepError> {
-    let resolved_commit = match step.state.commit().cloned() {
-        // An earlier attempt of this step has already resolved the revision. `origin::pin` below
-        // must still run, because that attempt may have crashed after storing the commit in the
-        // run's `Origin` but before writing the run state.
-        Some(commit) => commit,
-        None => resolve(step, repository, revision).await?,
-    };
-    origin::pin(step, resolved_commit).await
-}
-
-/// The commit of a revision, or [`commit_from_ledger`] if the branch has that.
-async fn resolve(
-    step: &Step<'_>,
-    repository: &dyn Repository,
-    revision: &Revision,
-) -> Result<Commit, StepError> {
-    if let Some(commit) = commit_from_ledger(step).await? {
-        let pinned = Revision { name: RevisionName::Hash(commit), ..revision.clone() };
-        match repository::resolve(repository, &pinned, step.run.mode).await {
-            Err(RepositoryError::OffBranch { .. }) => {}
-            result => return Ok(result?),
-        }
-    }
-    Ok(repository::resolve(repository, revision, step.run.mode).await?)
-}
-
-/// The applied commit, if the run asks for it. After half a rollback, a run of the whole estate
-/// gets the rollback's commit.
-async fn commit_from_ledger(step: &Step<'_>) -> Result<Option<String>, StepError> {
-    let origin = step.origin()?;
-    if !origin.wants_applied_commit {
-        return Ok(None);
-    }
-    let ledger = Box::pin(step.states.ledger(&step.state)).await?;
-    // At the rollback's commit, a targeted repair could destroy the object that it should repair.
-    let commit = if origin.options.is_partial() {
-        ledger.applied_commit()
-    } else {
-        ledger.intended_commit()
-    };
-    Ok(commit.map(str::to_owned))
 }
 
 /// `unrelated` is the result of [`proposal::examine`].
@@ -241,11 +182,11 @@ async fn make_bundle(
     diagnostics.extend(
         requested_variables::screen_requested(step, &source.configuration.root.module).await?,
     );
-    dependencies::record_fetched(step, &bundle, &source).await?;
-    dependencies::record_endangered(step).await?;
-    Box::pin(missing_estate::record_earlier_stages(step, &bundle)).await?;
-    Box::pin(renames::record_predecessor(step, &bundle)).await?;
-    Box::pin(usage::after_fetch(step, &bundle, used, &links)).await?;
+    let turn = Box::pin(dependencies::record_fetched(step, &bundle, &source)).await?;
+    let record = Box::pin(usage::after_fetch(step, &bundle, used, &links)).await?;
+    if record.is_some_and(|record| record.applied.is_empty()) {
+        Box::pin(renames::record_predecessor(step, &bundle)).await?;
+    }
     if !diagnostics.has_errors() {
         let configuration = &source.configuration;
         let installed =
@@ -261,7 +202,8 @@ async fn make_bundle(
         return step.failed("configuration", step_output).await;
     }
     step.advance(step_output, Event::Fetched(reference)).await?;
-    Ok(Answer::Success { run: step.run.clone() })
+    let run = step.run.clone();
+    Ok(if turn == Turn::Later { Answer::Continue { run } } else { Answer::Success { run } })
 }
 
 fn load(step: &Step<'_>, bundle: &OpenBundle, settings: &DeployedEstate) -> (Source, Diagnostics) {

@@ -6,6 +6,7 @@ use run_model::run::StoredRun;
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
 use run_store::artifact;
+use run_store::board::BoardStore;
 use run_store::drift::{Check, refresh};
 use run_store::events::Calls;
 use run_store::states::{RunStateError, RunStates};
@@ -74,6 +75,9 @@ async fn may_revert(
     if !deployment.reverts_automatically(&estate.0) {
         return Ok(false);
     }
-    let ledger = states.shown_ledger(estate).await?;
-    Ok(ledger.intended_commit() == ledger.applied_commit())
+    let (board, record) =
+        futures::join!(BoardStore::new(states).read_or_empty(), states.estate_record(estate));
+    let record = record?;
+    let applied = record.applied.last().map(|applied| applied.commit.as_str());
+    Ok(board?.rollback_target(estate).is_none_or(|target| Some(target) == applied))
 }

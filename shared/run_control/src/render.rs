@@ -6,25 +6,19 @@ mod automatic_revert;
 mod early_approval;
 mod early_plan;
 mod ownership;
+pub(crate) mod plan_facts;
+pub(crate) mod planned;
 mod review;
+mod signed;
 
-pub use early_plan::EarlyRenderInvocation;
-pub(crate) use early_plan::{is_wanted as wants_early_plan, render_early};
-
-use crate::order::downstream::{self, Timing};
-use crate::order::{overtaken, previews};
-use crate::review::{Contributions, RenderedPlan};
-use crate::{origin, run_changes, usage};
-use backends::RunError;
-use early_approval::FinalPlan;
-use engine_model::saved_plan::{
-    PlanVerifier, PlannedCommands, PlannedCommit, SavedPlan, UnverifiedPlan,
-};
+use crate::order::admitting::BEFORE_BOARD;
+use crate::order::previews;
+use crate::{origin, usage};
+use engine_model::saved_plan::{PlannedCommands, SavedPlan, UnverifiedPlan};
 use ownership::Ownership;
-use run_model::codes::NOT_ENABLED;
-use run_model::ledger;
+use run_model::codes::{NOT_ENABLED, SUPERSEDED};
 use run_model::origin::OriginError;
-use run_model::reference::{Answer, Invocation, Mode, PlanReference, RunReference};
+use run_model::reference::{Answer, Invocation, Mode, RunReference};
 use run_model::run::lifecycle::{self, Event, PlanResult};
 use run_model::runner::StepName;
 use run_step::environment::function::FunctionEnvironment;
@@ -35,13 +29,10 @@ use run_step::preview_result::{
     self, Ending, GivenOutputs, Header, PreviewDependencies, PreviewResult, unusable,
 };
 use run_step::step::{Step, step};
-use run_store::drift::PlanBasis;
 use run_store::rendering::Rendering;
 use run_store::{artifact, keys};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use values::address::ResourceMode;
-use vcs::host::RepositoryHosts;
 use views::run_report::{Fingerprints, Message, StepReport};
 
 /// The length limit, in bytes, of the text in which a pull request's plan says where it ran (Lambda
@@ -62,166 +53,24 @@ pub struct RenderInvocation {
     pub response: Value,
 }
 
-/// The result of [`render`].
-pub struct Rendered {
-    pub answer: Answer,
-    /// Whether the plan has just been made, and in one invocation. The checks of `apply` then fit
-    /// into one too, so a separate validation would only repeat them.
-    pub(crate) is_new_and_short: bool,
-}
-
-/// Checks a run's plan against its recorded request, renders it, and decides whether the run waits
-/// for an approval. For a plan-only run, it also copies the messages from planning into the run's
-/// state. With `hosts`, a pull request's review can approve the plan.
+/// Checks the plan of a preview, or the earlier plan that a run is to apply, against the run's
+/// origin, and renders it. For a preview, it also copies the messages from planning into the run's
+/// state. [`planned`] renders the plans of the board's jobs.
 ///
 /// # Errors
 /// On a transient failure. Other failures are returned as an [`Answer`].
 pub async fn render(
     environment: &FunctionEnvironment,
     RenderInvocation { run, response }: RenderInvocation,
-    hosts: Option<&RepositoryHosts>,
-) -> Result<Rendered, StepError> {
-    let mut is_new_and_short = false;
-    let answer = step(environment, Invocation { run }, async |step| match step.origin()?.mode() {
+) -> Result<Answer, StepError> {
+    step(environment, Invocation { run }, async |step| match step.origin()?.mode() {
         Mode::Plan => render_preview(step, &response).await,
-        Mode::Deploy => {
-            let plan = PlanReference::deserialize(&response["run"]["plan"])
-                .map_err(|_| StepError::MissingReference { what: "plan" })?;
-            let ran_on = &step.state.progress.ran_on;
-            is_new_and_short = !ran_on.iter().any(|location| location.compute.is_long());
-            render_signed(step, plan, hosts).await
-        }
-        Mode::Apply => {
-            let plan = step.plan()?.clone();
-            render_signed(step, plan, None).await
-        }
+        Mode::Apply => Box::pin(signed::render_earlier_plan(step)).await,
+        // Only an execution from before the board asks this.
+        Mode::Deploy => step.failed(SUPERSEDED, StepOutput::default().line(BEFORE_BOARD)).await,
         mode @ Mode::Drift => Err(OriginError::PlanOnly { mode }.into()),
     })
-    .await?;
-    Ok(Rendered { answer, is_new_and_short })
-}
-
-async fn render_signed(
-    step: &mut Step<'_>,
-    reference: PlanReference,
-    hosts: Option<&RepositoryHosts>,
-) -> Result<Answer, StepError> {
-    let environment = step.environment;
-    let artifacts = &*step.stores.artifacts;
-    let bytes = artifact::get(artifacts, &reference.artifact).await?;
-    let file = UnverifiedPlan::parse(&bytes).map_err(RunError::from)?;
-    let plan = file.contents_for_showing();
-    if file.digest().to_string() != reference.plan_digest || plan.id != reference.id {
-        return Err(StepError::Mismatched);
-    }
-    let key = environment.key_of(&step.run.estate.0).await?;
-    if !key.verify(file.digest(), file.signature()).await.map_err(RunError::from)? {
-        return Err(StepError::Unsigned);
-    }
-    step.origin()?.check_plan(&reference, plan)?;
-    let (recorded, masks) =
-        futures::join!(usage::after_plan(step), Masks::load(artifacts, &reference.artifact.key));
-    recorded?;
-    let masks = masks?;
-    let deployment = &environment.deployment().await?;
-    let mut ledger = step.states.enter_in_ledger(&step.state).await?;
-    if ledger.open_run(&step.run.run).is_some_and(|open| open.superseded_by.is_some()) {
-        step.states.supersede_obsolete(&step.run.estate, &ledger).await?;
-    }
-    if ledger.predecessor().is_some() && has_no_objects(plan) {
-        let event = ledger::Event::PlannedFromNothing { now: environment.clock.seconds() };
-        ledger = step.states.record_in_ledger(&step.state, event).await?;
-    }
-    // Another run may have applied a newer commit since this one was fetched.
-    let rollback = if step.state.kind().plans_and_applies() {
-        ledger.rollback_of(&step.state.facts())
-    } else {
-        None
-    };
-    origin::record_rollback(step, rollback).await?;
-    overtaken::supersede_rollback(step, &ledger).await?;
-    let left_behind =
-        downstream::left_behind(&step.states, &step.state, &plan.plan, Timing::Final).await?;
-    let endangered = downstream::endangered(&step.state, &plan.plan, &left_behind);
-    if endangered != step.origin()?.downstream {
-        step.change_origin(|origin| origin.downstream.clone_from(&endangered)).await?;
-    }
-    origin::record_hold(step, &ledger, plan).await?;
-    if step.state.kind().plans_and_applies() {
-        Box::pin(origin::record_objections(step, deployment)).await?;
-    }
-    Box::pin(run_changes::record(step, &ledger, None)).await?;
-    let policy = deployment.approvals(&step.run.estate.0);
-    // A run that applies an earlier run's plan (`Mode::Apply`) needs no approval: requesting it was
-    // the approval.
-    let mut needs_approval =
-        step.state.kind().plans_and_applies() && step.origin()?.needs_approval(policy);
-    let mut authorship = None;
-    let mut pull_request = None;
-    let mut contributions = None;
-    if needs_approval && (policy.by_review || !policy.author_may_approve) {
-        let collected =
-            contributions.insert(review::contributions(step, hosts, &ledger, policy).await?);
-        authorship = Some(collected.authorship(&step.state));
-        if let Some(commit) = step.state.commit() {
-            let edit = step.states.last_edit(step.run.estate.0.as_str(), commit).await?;
-            pull_request = collected.merged_pull_request(commit, &edit);
-        }
-    } else if review::passes_authors_on(step, deployment).await? {
-        let collected = Contributions::collect(&step.states, hosts, &step.state, &ledger).await;
-        authorship = Some(collected.authorship(&step.state));
-    }
-    let masked = SavedPlan { plan: masks.applied_to(&plan.plan), ..plan.clone() };
-    if needs_approval
-        && let Some(early) = step.states.early_approval(&step.run.estate, &step.run.run).await?
-    {
-        let plan = RenderedPlan { saved: plan, masked: &masked.plan };
-        let authorship = authorship.as_ref();
-        let plan = FinalPlan { plan, reference: &reference, authorship, left_behind: &left_behind };
-        needs_approval =
-            !Box::pin(early_approval::approves(step, deployment, &early, &plan)).await?;
-    }
-    // Only a person who sees the warning can approve a run that is held, or whose commit an earlier
-    // stage has not applied.
-    if needs_approval && step.origin()?.hold.is_empty() && !step.origin()?.needs_override() {
-        if let Some(contributions) = &contributions {
-            needs_approval =
-                !review::approves(step, hosts, contributions, plan, &masks, &reference).await?;
-        }
-        needs_approval = needs_approval
-            && !automatic_revert::approves(step, deployment, plan, &masks, &reference).await?;
-    }
-    // The ledger does not know a later commit that the CLI has applied.
-    if step.state.kind().plans_and_applies() && step.origin()?.rollback.is_none() {
-        needs_approval |=
-            PlannedCommit::from_plan(plan).is_some_and(|planned| planned.undoes.is_some());
-    }
-    for reason in step.origin()?.hold.iter() {
-        tracing::info!(%reason, "the run is held");
-    }
-    let basis = PlanBasis::from_plan(&masked);
-    drop(masked);
-    let (recorded, rendering) = futures::join!(
-        step.states.record_plan_basis(&step.run.estate, &step.run.run, &basis),
-        rendering(step, plan, &masks)
-    );
-    recorded?;
-    let mut rendering = rendering?;
-    rendering.plan = Some(reference.clone());
-    rendering.pull_request = pull_request;
-    rendering.serial = Some(plan.serial);
-    rendering.needs_approval = needs_approval;
-    if needs_approval && let Some(authorship) = &authorship {
-        review::list_authors(step, authorship).await?;
-    }
-    rendering.authorship = authorship;
-    let needs_approval = record(step, rendering).await?.needs_approval;
-    let run = RunReference { plan: Some(reference), ..step.run.clone() };
-    Ok(if needs_approval { Answer::ApprovalRequired { run } } else { Answer::Success { run } })
-}
-
-fn has_no_objects(plan: &SavedPlan) -> bool {
-    plan.plan.prior.instances.keys().all(|address| address.resource.mode != ResourceMode::Managed)
+    .await
 }
 
 async fn render_preview(step: &mut Step<'_>, response: &Value) -> Result<Answer, StepError> {
@@ -369,25 +218,5 @@ async fn record(step: &Step<'_>, rendering: Rendering) -> Result<Rendering, Step
         Ok(first)
     } else {
         Err(StepError::Mismatched)
-    }
-}
-
-/// Renders a run's signed plan unless that has been done. It is needed for callers that report a
-/// run right after planning it, without calling [`render`].
-pub(crate) async fn ensure_rendered(
-    environment: &FunctionEnvironment,
-    run: &RunReference,
-) -> Result<(), StepError> {
-    let states = environment.run_states().await?;
-    if states.rendering(&run.estate, &run.run).await?.is_some()
-        || states.origin(&run.estate, &run.run).await?.is_none()
-    {
-        return Ok(());
-    }
-    let invocation =
-        RenderInvocation { run: run.clone(), response: serde_json::json!({"run": run}) };
-    match render(environment, invocation, None).await?.answer {
-        Answer::Failed { .. } => Err(StepError::Mismatched),
-        _ => Ok(()),
     }
 }

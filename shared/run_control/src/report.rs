@@ -1,23 +1,21 @@
 //! The step that records a run's end, or its wait for an approval, and sends the notifications.
 
 mod changed_protection;
-mod run_status;
 
 use crate::notify::annotations::name_downstream;
 use crate::notify::{Notifier, NotifyError, Report};
-use crate::render::ensure_rendered;
 use crate::run_output::{details, find_approval, run_text};
-use crate::{findings, review, usage};
+use crate::{findings, review};
 use run_model::link;
 use run_model::reference::{Answer, Mode, Outcome, ReportInvocation};
-use run_model::run::Run;
+use run_model::run::lifecycle::{self, Event};
+use run_model::run::{Run, StoredRun};
 use run_model::status::Status;
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
 use run_step::logging::loggable;
-use run_step::step::refuse_stopped;
 use run_store::events;
-use run_store::states::RunStates;
+use run_store::states::{RunStateError, RunStates};
 
 /// The result of the report step.
 #[derive(Debug)]
@@ -28,12 +26,11 @@ pub struct Reported {
     pub failures: Vec<NotifyError>,
 }
 
-/// Records a run's status and sends its notifications. `notifiers` returns the recipients for the
+/// Records a run's end and sends its notifications. `notifiers` returns the recipients for the
 /// run's state, and `api` is the address of the deployment's API.
 ///
 /// # Errors
-/// If the state cannot be read or written. [`StepError::Cancelled`] or [`StepError::Superseded`] if
-/// the run would wait for an approval but was stopped.
+/// If the state cannot be read or written.
 pub async fn report<F>(
     environment: &FunctionEnvironment,
     invocation: ReportInvocation,
@@ -43,7 +40,15 @@ pub async fn report<F>(
 where
     F: Future<Output = Vec<Result<Box<dyn Notifier>, NotifyError>>>,
 {
-    let ReportInvocation { run, outcome, code, task_token, .. } = invocation;
+    let state = record_end(environment, invocation).await?;
+    notify(environment, state, api, notifiers).await
+}
+
+/// Gives a run its final status. That is never overwritten, so a retry changes nothing.
+pub(crate) async fn record_end(
+    environment: &FunctionEnvironment,
+    ReportInvocation { run, outcome, code, .. }: ReportInvocation,
+) -> Result<Run, StepError> {
     let states = environment.run_states().await?;
     if outcome == Outcome::Planned && run.mode == Mode::Drift {
         findings::settle(environment, &states, &run).await?;
@@ -55,13 +60,6 @@ where
     {
         tracing::warn!(%error, run = %run.run, "cannot store the findings of an incomplete check");
     }
-    if outcome == Outcome::Applied {
-        // Ignore a failure to render the plan. The apply has already happened, so it must be
-        // reported even if its plan cannot be shown.
-        if let Err(error) = ensure_rendered(environment, &run).await {
-            tracing::warn!(error = loggable(&error), "cannot render the applied plan");
-        }
-    }
     if outcome == Outcome::Failed {
         // The run must end even if the explanation cannot be stored.
         if let Err(error) = changed_protection::explain(environment, &states, &run).await {
@@ -71,15 +69,32 @@ where
             );
         }
     }
-    usage::at_end(environment, &states, &run, outcome).await?;
-    let state = run_status::record(&states, &run, outcome, code, task_token).await?;
-    if outcome == Outcome::Waiting {
-        refuse_stopped(&state)?;
-        ensure_rendered(environment, &run).await?;
-    }
+    let event = Event::Reported { outcome, code };
+    let end = |state: &mut StoredRun| {
+        *state = lifecycle::handle(state.clone(), &event).state;
+        state.progress.execution = Some(run.execution().to_owned());
+    };
+    let state = match states.change_run(&run.estate, &run.run, end).await {
+        Err(RunStateError::Ended { .. }) => states.stored_run(&run.estate, &run.run).await?,
+        ended => ended?,
+    };
     let state = states.with_rendering(state).await?;
     events::record_failure(&states, &state).await?;
-    let report = compose(environment, &states, &state, api).await?;
+    Ok(state)
+}
+
+/// Tells the recipients that a run has ended, or waits for an approval.
+pub async fn notify<F>(
+    environment: &FunctionEnvironment,
+    state: Run,
+    api: Option<&str>,
+    notifiers: impl FnOnce(Run) -> F,
+) -> Result<Reported, StepError>
+where
+    F: Future<Output = Vec<Result<Box<dyn Notifier>, NotifyError>>>,
+{
+    let run = state.reference();
+    let report = compose(environment, &environment.run_states().await?, &state, api).await?;
     let mut failures = Vec::new();
     for notifier in notifiers(state).await {
         let sent = match notifier {

@@ -8,7 +8,8 @@ use futures::future::join_all;
 use run_model::artifact::ArtifactReference;
 use run_model::progress::RunProgress;
 use run_model::run::Run;
-use run_store::approval::{self, Approval};
+use run_model::status::Status;
+use run_store::approval::{self, Approval, Decision};
 use run_store::artifact;
 use run_store::early_plan::EarlyPlan;
 use run_store::rendering::is_rendered;
@@ -24,6 +25,16 @@ pub async fn find_approval(states: &RunStates, state: &Run) -> Option<Approval> 
         .inspect_err(|error| tracing::warn!(%error, "cannot read the run's approval"))
         .ok()
         .flatten()
+        .filter(|approval| is_current(approval, state))
+}
+
+/// An approval no longer counts if its run has planned again, or waits for a new warning.
+fn is_current(approval: &Approval, run: &Run) -> bool {
+    let is_same =
+        run.progress.plan.as_ref().is_some_and(|it| it.plan_digest == approval.plan_digest);
+    let has_warning = !run.request.hold.is_empty() || run.request.needs_override();
+    approval.decision == Decision::Declined
+        || (is_same && !(has_warning && run.status() == Status::WaitingForApproval))
 }
 
 /// The full report of a run. A step's report that cannot be read is left out.

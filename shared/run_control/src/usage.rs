@@ -1,36 +1,36 @@
-//! Hands the files that an estate's runs use to its ledger.
+//! Hands the files that an estate's runs use to its record.
 //!
 //! `fetch` records a commit's configuration and links. What its plan has read comes from a function
 //! that runs providers, so it is only ever added to that.
 
+use run_model::board::{Kind, Tick};
 use run_model::changed_paths::ChangedPaths;
-use run_model::ledger::{Configuration, Event};
-use run_model::reference::{Mode, Outcome, RunReference};
+use run_model::estate_record::{Configuration, EstateRecord};
 use run_model::run::Run;
 use run_model::used_paths::{Links, PlanUsage, UsedPaths};
-use run_step::environment::function::{FunctionEnvironment, OpenBundle};
+use run_step::environment::function::OpenBundle;
 use run_step::error::StepError;
 use run_step::step::Step;
 use run_step::used_paths::settings_files;
 use run_store::artifact::ArtifactError;
 use run_store::keys;
-use run_store::states::RunStates;
 use std::path::{Path, PathBuf};
 
+/// Returns the record of a run that may apply.
 pub(crate) async fn after_fetch(
     step: &Step<'_>,
     bundle: &OpenBundle,
     used: UsedPaths,
     links: &Links,
-) -> Result<(), StepError> {
+) -> Result<Option<EstateRecord>, StepError> {
     let Step { states, state: run, .. } = step;
     if run.kind().is_check() {
-        return Ok(());
+        return Ok(None);
     }
-    let Some(commit) = run.commit() else { return Ok(()) };
+    let Some(commit) = run.commit() else { return Ok(None) };
     states.record_links(commit, links).await?;
     if !run.kind().plans_and_applies() {
-        return Ok(());
+        return Ok(None);
     }
     let used = used.following(links);
     let read =
@@ -42,8 +42,10 @@ pub(crate) async fn after_fetch(
         step.settings(&deployment)?.paths.iter().flat_map(|path| others.at(Path::new(path)));
     let foreign = used.among(&others).chain(listed).map(PathBuf::from).collect();
     let configuration = &Configuration { used, read, foreign };
-    states.record_in_ledger(run, Event::Fetched { run: &run.id, configuration }).await?;
-    Ok(())
+    let add = |record: &mut EstateRecord| {
+        record.add_configuration(&run.id, configuration, is_of_head(run));
+    };
+    Ok(Some(states.change_estate_record(&run.estate, add).await?))
 }
 
 pub(crate) async fn after_preview(step: &Step<'_>, reported: PlanUsage) -> Result<(), StepError> {
@@ -73,36 +75,15 @@ pub(crate) async fn compare_with_changes(
     Ok(())
 }
 
-/// Adds what the run's plan or early plan has used.
-pub(crate) async fn after_plan(step: &Step<'_>) -> Result<(), StepError> {
-    add_plan(step.environment, &step.states, &step.state).await
+/// Whether a run plans the whole estate as its branch has it, as far as the run knows.
+pub(crate) fn is_of_head(run: &Run) -> bool {
+    let origin = &run.request;
+    origin.board_kind() == Kind::Full && origin.rollback.is_none() && !origin.wants_applied_commit
 }
 
-/// Adds what a plan has used that was never rendered. Call it before the run ends in the ledger.
-pub(crate) async fn at_end(
-    environment: &FunctionEnvironment,
-    states: &RunStates,
-    run: &RunReference,
-    outcome: Outcome,
-) -> Result<(), StepError> {
-    if run.mode != Mode::Deploy || outcome == Outcome::Waiting {
-        return Ok(());
-    }
-    let run = &states.read_run(&run.estate, &run.run).await?;
-    if run.status().is_final() || run.request.archive.is_none() {
-        return Ok(());
-    }
-    add_plan(environment, states, run).await
-}
-
-async fn add_plan(
-    environment: &FunctionEnvironment,
-    states: &RunStates,
-    run: &Run,
-) -> Result<(), StepError> {
-    if !run.kind().plans_and_applies() {
-        return Ok(());
-    }
+/// Adds what the run's plan or early plan has used. Its commit has all of `push`.
+pub(crate) async fn after_plan(step: &Step<'_>, push: Tick) -> Result<(), StepError> {
+    let Step { environment, states, state: run, .. } = step;
     let Some(commit) = run.commit() else { return Ok(()) };
     let artifacts = environment.stores_for_notes(&run.estate.0).await?.artifacts;
     let stored = async { artifacts.get(&keys::plan_usage(&run.estate, &run.id)?).await };
@@ -115,6 +96,7 @@ async fn add_plan(
     let links = links?;
     usage.paths = usage.paths.following(&links);
     usage.read = usage.read.map(|read| read.following(&links));
-    states.record_in_ledger(run, Event::Planned { run: &run.id, usage: &usage }).await?;
+    usage.is_complete &= run.request.board_kind() == Kind::Full;
+    states.change_estate_record(&run.estate, |it| it.add_plan(&run.id, push, &usage)).await?;
     Ok(())
 }

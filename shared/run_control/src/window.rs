@@ -8,12 +8,14 @@
 
 use engine_model::environment::clock::moment;
 use engine_model::environment::identifiers::RunId;
+use run_model::board::Task;
 use run_model::deployment::Deployment;
 use run_model::ids::derived_id;
 use run_model::reference::EstateReference;
 use run_model::status::Status;
 use run_model::trigger::DriftTrigger;
 use run_step::error::StepError;
+use run_store::board::BoardStore;
 use run_store::events::directory::Directory;
 use run_store::events::marks::Marks;
 use run_store::events::pacing::{StartedCheck, Targets, Window};
@@ -239,12 +241,15 @@ impl<'a> Windows<'a> {
     /// Missing an apply here is harmless, because the drift check detects an overlapping apply
     /// itself and is then repeated.
     async fn is_applying(&self, estate: &EstateReference) -> Result<bool, RunStateError> {
-        let ledger = self.states.stored_ledger(estate).await?.unwrap_or_default();
-        let runs = self.states.runs_in_flight(estate, ledger.runs().iter()).await?;
-        let now = self.now();
-        Ok(runs
-            .iter()
-            .any(|run| run.status() == Status::Applying && now - run.progress.updated < MAX_WAIT))
+        let board = BoardStore::new(self.states).read_or_empty().await?;
+        for job in board.jobs() {
+            if job.id.estate == *estate && matches!(job.task, Task::Apply { .. }) {
+                let run = self.states.stored_run(estate, &job.id.run).await?;
+                let silence = self.now() - run.progress.updated;
+                return Ok(run.status() == Status::Applying && silence < MAX_WAIT);
+            }
+        }
+        Ok(false)
     }
 
     async fn change(

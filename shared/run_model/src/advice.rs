@@ -69,20 +69,9 @@ fn submit_command(state: &Run, api: Option<&str>) -> String {
     format!("{COMMAND} {} submit -remote={remote}", estate_option(state))
 }
 
-/// Whether the command that repeats a run also applies. That of a held, automatic run only plans,
-/// because a request would waive the hold, and apply a plan that no one has seen.
-pub fn repeats_with_apply(state: &Run) -> bool {
-    let request = &state.request;
-    let is_held = !request.hold.is_empty() || request.brings_outputs_to_applied_commit();
-    !is_held || request.facts().trigger.is_request()
-}
-
 /// The arguments of `submit` that repeat a run.
 pub fn repeat_arguments(state: &Run) -> String {
-    let mut arguments = Vec::new();
-    if repeats_with_apply(state) {
-        arguments.push("-apply".to_owned());
-    }
+    let mut arguments = vec!["-apply".to_owned()];
     arguments.extend(state.shown_options().arguments());
     arguments.push(match state.commit() {
         Some(commit) => shell_word(&commit.sha),

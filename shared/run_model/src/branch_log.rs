@@ -14,7 +14,7 @@ use std::ops::RangeInclusive;
 const MAX_DELIVERIES: usize = 100;
 /// The [size](Move::size) to which a log is shortened, once it has twice as much.
 const KEPT_SIZE: usize = 4_000;
-/// The size from which a log is shortened even if ledgers still have positions in the dropped part.
+/// The size from which a log is shortened even if estates still lack pushes in the dropped part.
 const MAX_LOG_SIZE: usize = 10 * KEPT_SIZE;
 /// The size of a move without its lists.
 const SIZE_OF_MOVE: usize = 25;
@@ -26,9 +26,6 @@ pub struct BranchLog {
     moves: Vec<Move>,
     /// The last pushes that webhooks have reported, in the order of their arrival.
     deliveries: Vec<Delivery>,
-    /// The estates that have followed the branch ever since its last check. `None` before the
-    /// first.
-    followers: Option<BTreeSet<String>>,
 }
 
 /// A step of the branch: one commit, one merge, or several commits that were not told apart.
@@ -50,9 +47,6 @@ pub struct Move {
     pub settings: SettingsChange,
     /// Who pushed it, and any authors whom only the webhook names. Empty until that arrives.
     pub pushers: BTreeSet<String>,
-    /// Whether it happened before the log began. Such a move is not stored.
-    #[serde(skip)]
-    pub is_earlier: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -75,15 +69,6 @@ pub struct Delivery {
     pub authors: BTreeSet<String>,
 }
 
-/// Where a commit stands in the history of its branch.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct CommitPosition {
-    /// The heads that the branch has had since, which the commit lacks.
-    pub later: BTreeSet<String>,
-    /// If the commit is only a part of a move, the end of that move. It is among `later`.
-    pub within: Option<String>,
-}
-
 impl Move {
     /// A move about which the host can say nothing. It affects every estate.
     pub fn unknown(before: &str, after: &str) -> Move {
@@ -98,7 +83,6 @@ impl Move {
             files: ChangedPaths::everything(),
             settings: SettingsChange::default(),
             pushers: BTreeSet::new(),
-            is_earlier: false,
         }
     }
 
@@ -136,7 +120,7 @@ impl Move {
 impl BranchLog {
     pub fn starting_at(commit: &str) -> BranchLog {
         let start = commit.to_owned();
-        BranchLog { start, moves: Vec::new(), deliveries: Vec::new(), followers: None }
+        BranchLog { start, moves: Vec::new(), deliveries: Vec::new() }
     }
 
     pub fn start(&self) -> &str {
@@ -178,11 +162,10 @@ impl BranchLog {
         self.moves.iter().rfind(|step| step.adds(commit)).map(|step| &*step.after)
     }
 
-    /// The place of a commit, if it is a position that no force push can have removed.
-    pub fn place(&self, commit: &str) -> Option<CommitPosition> {
-        let moves = self.since(commit)?;
-        let is_kept = moves.iter().all(|step| step.removed.is_some() && !step.removes(commit));
-        is_kept.then(|| CommitPosition { later: self.heads_after(commit), within: None })
+    /// Whether a commit is a position that no force push can have removed.
+    pub fn keeps(&self, commit: &str) -> bool {
+        let is_kept = |step: &Move| step.removed.is_some() && !step.removes(commit);
+        self.since(commit).is_some_and(|moves| moves.iter().all(is_kept))
     }
 
     /// The positions whose hashes start with a prefix.
@@ -225,11 +208,6 @@ impl BranchLog {
         self.deliveries.iter().find(|delivery| delivery.after == commit)?.before.as_deref()
     }
 
-    /// Whether the last webhook has reported a commit that is not examined yet.
-    pub fn is_outdated(&self) -> bool {
-        self.deliveries.last().is_some_and(|last| self.since(&last.after).is_none())
-    }
-
     /// Whether a host that reports this head may only lag: the branch has gone past it, and no
     /// webhook has reported a reset to it.
     pub fn may_be_ahead_of(&self, head: &str) -> bool {
@@ -239,7 +217,7 @@ impl BranchLog {
             arrivals.any(|delivery| !delivery.before.as_deref().is_none_or(is_logged));
         let is_left =
             self.deliveries.iter().any(|delivery| delivery.before.as_deref() == Some(self.head()));
-        !self.deliveries.is_empty() && self.place(head).is_some() && !is_reported && !is_left
+        !self.deliveries.is_empty() && self.keeps(head) && !is_reported && !is_left
     }
 
     /// Whether a webhook shows that an earlier one was lost or is late.
@@ -249,21 +227,6 @@ impl BranchLog {
                 && self.since(after).is_none()
                 && self.deliveries.iter().all(|other| other.after != before)
         })
-    }
-
-    /// Whether an estate has followed the branch since its last check.
-    pub fn has_follower(&self, estate: &str) -> bool {
-        self.followers.as_ref().is_none_or(|followers| followers.contains(estate))
-    }
-
-    pub fn set_followers(&mut self, estates: BTreeSet<String>) {
-        self.followers = Some(estates);
-    }
-
-    pub fn retain_followers(&mut self, follows: impl Fn(&str) -> bool) {
-        if let Some(estates) = &mut self.followers {
-            estates.retain(|estate| follows(estate));
-        }
     }
 
     /// Notes a webhook. Repeating it changes nothing.
@@ -300,9 +263,6 @@ impl BranchLog {
             && let Some(later) = self.since(&last.after)
         {
             log.start.clone_from(&first.before);
-            for step in &mut earlier {
-                step.is_earlier = true;
-            }
             for delivery in &self.deliveries {
                 name_pusher(&mut earlier, delivery, &self.deliveries);
             }
@@ -311,17 +271,10 @@ impl BranchLog {
         log
     }
 
-    /// The log without its older part, if it has grown large.
-    #[must_use]
-    pub fn shortened(&self) -> BranchLog {
-        let mut log = self.clone();
-        log.drop_first(self.surplus(2 * KEPT_SIZE));
-        log
-    }
-
-    /// Drops the moves before the first time that a commit was the head.
-    pub fn drop_until(&mut self, commit: &str) {
-        self.drop_first(self.moves.iter().position(|step| step.before == commit).unwrap_or(0));
+    /// Drops the older part of a large log, but no move from the commit `needed` on.
+    pub fn shorten(&mut self, needed: Option<&str>) {
+        let first_needed = self.moves.iter().position(|step| Some(&*step.before) == needed);
+        self.drop_first(self.surplus(2 * KEPT_SIZE).min(first_needed.unwrap_or(usize::MAX)));
     }
 
     /// The number of moves to drop if the log exceeds `limit`. The last push always stays.

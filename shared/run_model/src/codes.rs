@@ -1,6 +1,6 @@
 //! The machine-readable reasons for the end of a run that several crates use.
 
-/// The code of a failed run that was not planned, because an upstream run did not succeed.
+/// The code of a preview that has waited too long for another.
 pub const BLOCKED: &str = "blocked";
 /// The code of a run that has nothing to do because its pull request changes nothing that its
 /// estate uses.
@@ -13,8 +13,6 @@ pub const CANCELLED: &str = "cancelled";
 pub const STOPPED: &str = "stopped";
 /// The code of a run that a newer push replaced.
 pub const SUPERSEDED: &str = "superseded";
-/// The code of a failed run whose plan was applied, but did not cover what another run had changed.
-pub const OVERTAKEN: &str = "overtaken";
 /// The code of a run that needs more time than its deployment can give it.
 pub const TOO_LONG: &str = "too_long";
 /// The code of a run for which CodeBuild has refused to start a build.

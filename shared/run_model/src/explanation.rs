@@ -1,4 +1,4 @@
-//! Says why a run waits, is blocked, or started by itself.
+//! Says why a run waits, or started by itself. Only previews and old runs can be blocked.
 
 use crate::order::Cause;
 use crate::plain_status::{PlainStatus, StatusDetail};
@@ -24,18 +24,17 @@ pub fn awaited(run: &Run<impl AnyRequest>) -> Option<String> {
         (Status::WaitingForApproval, ..) if run.unverified_request().needs_override() => {
             Some("an override".to_owned())
         }
-        // Once a plan exists, the fields below are untrusted: the plan function could have written
-        // them.
-        _ if progress.plan.is_some() => None,
-        (Status::Fetched, Some(other), _) => Some(match &progress.held_by_stage {
-            Some(stage) => format!("stage {}", plain_line(stage, SHORT_TITLE)),
-            None if other.estate == run.estate => "an earlier apply".to_owned(),
-            None => other.estate.0.to_string(),
-        }),
-        (Status::Failed, _, Some(_)) if run.unverified_request().is_submitted_rollback() => {
-            Some("you repeat the rollback".to_owned())
+        (Status::Fetched | Status::Planned, ..) if progress.is_paused => {
+            Some("the end of read_only".to_owned())
         }
-        (Status::Failed, _, Some(blocker)) => {
+        (Status::Fetched | Status::Planned, Some(other), _) => {
+            Some(match &progress.held_by_stage {
+                Some(stage) => format!("stage {}", plain_line(stage, SHORT_TITLE)),
+                None if other.estate == run.estate => "an earlier apply".to_owned(),
+                None => other.estate.0.to_string(),
+            })
+        }
+        (Status::Failed, _, Some(blocker)) if progress.plan.is_none() => {
             Some(format!("a successful run of {}", blocker.estate.0))
         }
         _ => None,
@@ -49,29 +48,32 @@ pub fn explanation(state: &Run) -> Option<String> {
 
 /// Says why a run is blocked, or what it waits for.
 pub fn obstacle(state: &Run) -> Option<String> {
-    // Say nothing once a plan exists. The plan function can write these fields, and its text must
-    // not appear after the plan that an approver reads.
-    if state.progress.plan.is_some() {
+    let progress = &state.progress;
+    // The plan function can write these fields, and its text must not appear after the plan that an
+    // approver reads.
+    if state.status() == Status::WaitingForApproval {
         return None;
     }
-    let stage = state.progress.held_by_stage.as_deref();
-    if let Some(blocker) = &state.progress.blocked_by {
-        return Some(blocker.explanation(stage, state.request.is_submitted_rollback()));
+    if let Some(blocker) = &progress.blocked_by {
+        return Some(blocker.explanation());
     }
     if state.status().is_final() {
         return None;
     }
-    let upstream = state.progress.waiting_for.as_ref()?;
-    let run = &upstream.run;
-    let estate = &upstream.estate.0;
-    Some(match stage {
-        Some(stage) => format!("Waiting for run {run} of {estate}, in the earlier stage {stage}."),
-        None if upstream.estate == state.estate => {
+    if progress.is_paused {
+        return Some("The estate is read_only, so this run waits until that ends.".to_owned());
+    }
+    let other = progress.waiting_for.as_ref()?;
+    let estate = &other.estate.0;
+    let run = other.run.as_ref().map(|run| format!("run {run} of ")).unwrap_or_default();
+    Some(match (&progress.held_by_stage, &other.run) {
+        (Some(stage), _) => format!("Waiting for {run}{estate}, in the earlier stage {stage}."),
+        (None, Some(run)) if other.estate == state.estate => {
             format!("Waiting for run {run}, which applies this estate first.")
         }
-        None if state.progress.goes_last => format!(
-            "Waiting for run {run} of {estate}, which may still use what this rollback removes."
-        ),
-        None => format!("Waiting for run {run} of the upstream estate {estate}."),
+        (None, _) if state.request.downstream.contains(&other.estate) => {
+            format!("Waiting for {run}{estate}, which may still use what this run removes.")
+        }
+        (None, _) => format!("Waiting for {run}the upstream estate {estate}."),
     })
 }

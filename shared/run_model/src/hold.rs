@@ -4,8 +4,6 @@ use crate::reference::EstateReference;
 use engine_model::environment::identifiers::RunId;
 use serde::{Deserialize, Serialize};
 use std::fmt;
-use values::quote::shell_word;
-use values::remedy::Remedy;
 use views::short_hash;
 
 /// The most reasons that a warning lists.
@@ -15,28 +13,70 @@ const MAX_SHOWN_REASONS: usize = 10;
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum HoldReason {
-    /// No push is known to have caused the run. This holds only that run, and not its estate.
-    Unconfirmed,
-    /// A person has rejected or cancelled a run that would have applied the branch.
-    Declined { run: RunId },
+    /// A person has rejected, cancelled or stopped a run of a change that the estate lacks.
+    Refused {
+        push: Push,
+    },
     /// The branch has lost a commit that is or may be applied.
-    ForcePushed { removed: String },
+    ForcePushed {
+        removed: String,
+    },
     /// The estate was rolled back to a commit that is behind its branch.
-    RolledBack { to: String },
+    RolledBack {
+        to: String,
+    },
     /// The estate was destroyed on request.
     Destroyed,
-    /// A person has stopped a run of the estate.
-    Stopped { run: RunId },
-    /// The estate has no objects, and may be an earlier estate under a new name.
-    Renamed(Predecessor),
-    /// The estate has missed changes while it was `read_only`.
-    ReadOnly,
-    /// The estate that blocked this one no longer comes before it.
-    BlockerRemoved { estate: EstateReference },
+    RunsWithVariables,
+    RunsUpload,
+    /// The estate lacks a change from before an upgrade, the end of a pause, or new settings.
+    OpenChange,
+    /// The board was restored.
+    Restored,
+    /// Changed outputs have come back through estates that read each other.
+    Circular,
     /// A push has gone wrong in an estate before this one.
     Earlier(EarlierProblem),
-    /// The plan repeats a command that an earlier run was interrupted in. This holds only that run.
-    CommandInDoubt { command: String, run: RunId },
+    /// An estate of an earlier stage lacks a change, and the run does not wait for it.
+    AheadOf {
+        estate: EstateReference,
+    },
+    /// The plan removes something, and a reader has a later commit.
+    InUse {
+        estate: EstateReference,
+    },
+    RevertBringsChange,
+    /// The estate has no objects, and may be an earlier estate under a new name.
+    Renamed(Predecessor),
+    /// The plan repeats a command that an earlier run was interrupted in.
+    CommandInDoubt {
+        command: String,
+        run: RunId,
+    },
+    /// No push is known to have caused the plan's changes.
+    Unconfirmed,
+
+    // Only the runs of releases up to 0.1.5 have the rest.
+    Declined {
+        run: RunId,
+    },
+    Stopped {
+        run: RunId,
+    },
+    ReadOnly,
+    BlockerRemoved {
+        estate: EstateReference,
+    },
+}
+
+impl HoldReason {
+    /// Whether the plan itself has shown it, and not the board.
+    pub fn is_of_plan(&self) -> bool {
+        matches!(
+            self,
+            HoldReason::Renamed(_) | HoldReason::CommandInDoubt { .. } | HoldReason::Unconfirmed
+        )
+    }
 }
 
 /// An estate whose place a new one seems to take.
@@ -54,6 +94,8 @@ pub enum Push {
     Commit(String),
     /// The changed outputs of a run that has applied no push, such as a rollback.
     Outputs(RunId),
+    /// New settings of the estate in `deployment.toml`.
+    Settings,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -100,12 +142,6 @@ impl HoldReasons {
         self.0.retain(keep);
     }
 
-    /// Whether an earlier stage is among the causes. A request then needs an approver too.
-    pub fn is_by_stage(&self) -> bool {
-        self.iter()
-            .any(|reason| matches!(reason, HoldReason::Earlier(earlier) if earlier.is_in_stage))
-    }
-
     /// The commit that the estate is rolled back to.
     pub fn rolled_back_to(&self) -> Option<&str> {
         self.iter().find_map(|reason| match reason {
@@ -114,41 +150,9 @@ impl HoldReasons {
         })
     }
 
-    pub(crate) fn move_rollback_to(&mut self, commit: &str) {
-        for reason in &mut self.0 {
-            if let HoldReason::RolledBack { to } = reason {
-                commit.clone_into(to);
-            }
-        }
-    }
-
-    /// The warning for a run that waits for these reasons. `branch` is the branch that a person can
-    /// submit instead.
-    pub fn warning(&self, branch: Option<&str>) -> String {
-        let is_held = self.iter().any(|reason| *reason != HoldReason::Unconfirmed);
-        let cause = if is_held { "the estate is on hold, so " } else { "" };
-        let mut text = format!("Warning: {cause}this run needs an approval.{self}");
-        let separator = if self.0.len() > 1 { '\n' } else { ' ' };
-        if self.is_by_stage() {
-            text += &format!("{separator}Ask someone who may approve this estate to look at it.");
-        } else if self.iter().any(|reason| matches!(reason, HoldReason::CommandInDoubt { .. })) {
-            text += &format!(
-                "{separator}If the estate requires no approvals and has no approver, cancel this \
-                 run and retry it."
-            );
-        } else if let Some(branch) = branch.map(shell_word) {
-            let submit = Remedy::Submit;
-            text += &format!(
-                "{separator}If the estate requires no approvals and has no approver, continue with \
-                 `{submit} -apply {branch}`."
-            );
-        }
-        text
-    }
-
-    /// The warning for a run that a person has requested in spite of the hold.
-    pub fn reminder(&self) -> String {
-        format!("Warning: this run was requested while the estate is on hold.{self}")
+    /// The warning for a run that waits for these reasons.
+    pub fn warning(&self) -> String {
+        format!("Warning: the estate is on hold, so this run needs an approval.{self}")
     }
 }
 
@@ -191,6 +195,39 @@ impl FromIterator<HoldReason> for HoldReasons {
 impl fmt::Display for HoldReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            HoldReason::Refused { push } => write!(
+                f,
+                "This plan includes {push}, whose run was rejected or cancelled, or was stopped."
+            ),
+            HoldReason::RunsWithVariables => {
+                f.write_str("It was last applied with -var, and this plan may undo those values.")
+            }
+            HoldReason::RunsUpload => {
+                f.write_str("It was last applied from uploaded files, and this plan may undo them.")
+            }
+            HoldReason::OpenChange => f.write_str(
+                "This plan may include changes that no push has asked for: the estate is new, has \
+                 new settings or was read_only, or the deployment was upgraded.",
+            ),
+            HoldReason::Restored => {
+                f.write_str("The board was restored, and may have lost a rejection or a rollback.")
+            }
+            HoldReason::Circular => f.write_str(
+                "A change of its own outputs has come back through estates that read each other.",
+            ),
+            HoldReason::AheadOf { estate } => write!(
+                f,
+                "This plan goes ahead of {}, which is in an earlier stage and has not applied it.",
+                estate.0
+            ),
+            HoldReason::InUse { estate } => write!(
+                f,
+                "This plan removes something that {} may still use, because it has a later commit.",
+                estate.0
+            ),
+            HoldReason::RevertBringsChange => f.write_str(
+                "This automatic revert would also apply a change that the estate lacks.",
+            ),
             HoldReason::Unconfirmed => f.write_str(
                 "It is not known whether a push has changed this estate since its last run.",
             ),
@@ -245,12 +282,19 @@ impl fmt::Display for HoldReason {
     }
 }
 
+impl fmt::Display for Push {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Push::Commit(sha) => write!(f, "commit {}", short_hash(sha)),
+            Push::Outputs(run) => write!(f, "the changed outputs of run {run}"),
+            Push::Settings => f.write_str("new settings"),
+        }
+    }
+}
+
 impl fmt::Display for EarlierProblem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let push = match &self.push {
-            Push::Commit(sha) => format!("commit {}", short_hash(sha)),
-            Push::Outputs(run) => format!("the changed outputs of run {run}"),
-        };
+        let push = &self.push;
         let place = if self.is_in_stage { "in an earlier stage" } else { "upstream" };
         let problem = match self.problem {
             Problem::Declined => "a person rejected or cancelled its run",

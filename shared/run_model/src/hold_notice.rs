@@ -48,16 +48,16 @@ impl HoldNotice {
         let exit = match branch {
             _ if is_renamed => format!(
                 "If it was renamed, restore the old name, because an apply would create every \
-                 object again. Only if it is new, approve its run, or start one with {submit}."
+                 object again. Only if it is new, approve its run. To start one, run {submit}."
             ),
             Some(branch) if is_rolled_back => format!(
                 "To end the hold, revert the change on {branch}. To apply the rolled-back change \
-                 instead, run {submit}."
+                 instead, run {submit} and approve its plan."
             ),
             Some(branch) => {
-                format!("To end the hold, approve a run of {branch}, or start one with {submit}.")
+                format!("To end the hold, approve a run of {branch}. To start one, run {submit}.")
             }
-            None => format!("To end the hold, run {submit}."),
+            None => format!("To end the hold, run {submit} and approve its plan."),
         };
         (!causes.is_empty()).then(|| HoldNotice { cause: causes.join("; "), exit })
     }
@@ -72,6 +72,14 @@ impl fmt::Display for HoldNotice {
 /// `None` for the problem of an earlier estate, and for a reason that holds only one run.
 fn own_cause(reason: &HoldReason) -> Option<String> {
     Some(match reason {
+        HoldReason::Refused { push } => format!("{} was rejected or cancelled", short(push)),
+        HoldReason::RunsWithVariables => "runs with -var".to_owned(),
+        HoldReason::RunsUpload => "runs an upload".to_owned(),
+        HoldReason::OpenChange => "it has changes that no push has asked for".to_owned(),
+        HoldReason::Restored => "the board was restored".to_owned(),
+        HoldReason::Circular => "its outputs have come back to it".to_owned(),
+        HoldReason::AheadOf { estate } => format!("it goes ahead of {}", estate.0),
+        HoldReason::InUse { estate } => format!("{} may use what it removes", estate.0),
         HoldReason::Declined { run } => {
             format!("run {:.8} was rejected or cancelled", run.as_str())
         }
@@ -109,11 +117,16 @@ fn earlier_causes(reasons: &HoldReasons) -> Vec<String> {
     causes
 }
 
-fn what_happened(EarlierProblem { push, problem, .. }: &EarlierProblem) -> String {
-    let push = match push {
+fn short(push: &Push) -> String {
+    match push {
         Push::Commit(sha) => format!("commit {sha:.7}"),
         Push::Outputs(_) => "a change of outputs".to_owned(),
-    };
+        Push::Settings => "a change of settings".to_owned(),
+    }
+}
+
+fn what_happened(EarlierProblem { push, problem, .. }: &EarlierProblem) -> String {
+    let push = short(push);
     let problem = match problem {
         Problem::Declined => "was rejected or cancelled",
         Problem::Stopped => "was stopped",

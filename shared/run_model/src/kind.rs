@@ -103,6 +103,11 @@ impl RunKind {
         self.plans_and_applies() || self == RunKind::SavedPlan
     }
 
+    /// Whether a person has asked to apply it, or to apply the run that it repeats.
+    pub fn is_requested(self) -> bool {
+        matches!(self, RunKind::Submitted | RunKind::SavedPlan | RunKind::RepeatedRequest)
+    }
+
     /// Whether the deployment started the run for drift, and chose its targets.
     pub fn has_chosen_targets(self) -> bool {
         self.drift_trigger().is_some()

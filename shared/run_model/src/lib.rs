@@ -1,6 +1,5 @@
 //! The data and rules of the hosted service that need no I/O: a run and its
-//! [lifecycle](run::lifecycle), a [`branch_log`], an estate's [`ledger`], and the [`deployment`]'s
-//! settings.
+//! [lifecycle](run::lifecycle), a [`branch_log`], the [`board`], and the [`deployment`]'s settings.
 
 pub mod advice;
 pub mod approvers;
@@ -8,25 +7,27 @@ pub mod artifact;
 pub mod author;
 pub mod board;
 pub mod branch_log;
+pub mod carried;
 pub mod changed_paths;
 pub mod codes;
 pub mod counts;
 pub mod deployment;
 pub mod earlier_commits;
+pub mod estate_record;
 pub mod explanation;
 pub mod headline;
 pub mod hold;
 pub mod hold_notice;
+pub mod hold_reasons;
 pub mod host_error;
 pub mod ids;
 pub mod kind;
-pub mod ledger;
 pub mod link;
 pub mod options;
 pub mod order;
-pub mod ordering;
 pub mod origin;
 pub mod person;
+pub mod placement;
 pub mod plain_status;
 pub mod preview_basis;
 pub mod progress;
@@ -38,7 +39,6 @@ pub mod role;
 pub mod rollback;
 pub mod run;
 pub mod run_changes;
-pub mod run_facts;
 pub mod runner;
 pub mod settings_change;
 pub mod source;

@@ -104,11 +104,6 @@ impl RunOptions {
         self.mode() != PlanMode::Normal || !self.targets.is_empty() || self.unresolved().is_some()
     }
 
-    /// See [`RunFacts::applies_targets`](crate::run_facts::RunFacts::applies_targets).
-    pub(crate) fn applies_targets(&self) -> bool {
-        self.mode() == PlanMode::Normal && !self.targets.is_empty()
-    }
-
     pub fn is_targeted(&self) -> bool {
         self.planned_targets().next().is_some()
     }

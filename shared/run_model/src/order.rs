@@ -15,7 +15,6 @@ use engine_model::environment::identifiers::RunId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
-use values::remedy::Remedy;
 
 /// A run's place among the runs of other estates.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,13 +44,16 @@ pub struct RunOrder {
     /// is an untrusted copy of the field in [`Origin`](crate::origin::Origin).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub promotion: Option<Promotion>,
-    /// The earlier stage whose run it waits for, or was blocked by.
+    /// The earlier stage that it waits for.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub held_by_stage: Option<String>,
     /// The run that it waits for.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub waiting_for: Option<UpstreamRun>,
-    /// The run that blocked it.
+    pub waiting_for: Option<AwaitedEstate>,
+    /// Whether its estate is `read_only`, so that it starts no apply.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_paused: bool,
+    /// The run that blocked it, if it is a preview or from a release up to 0.1.5.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub blocked_by: Option<Blocker>,
     #[serde(skip_serializing_if = "SupersededRuns::is_empty")]
@@ -73,9 +75,6 @@ pub struct RunOrder {
     /// an estate.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_postponed_read: bool,
-    /// Whether it is a rollback that goes after those downstream, because its plan only removes.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) goes_last: bool,
     /// The outputs that its apply changed.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub changed_outputs: BTreeSet<String>,
@@ -113,7 +112,8 @@ pub struct Cause {
 pub enum Reason {
     /// An upstream estate changed an output that this estate uses.
     OutputsChanged,
-    /// The upstream estate that blocked this estate's last run has succeeded.
+    /// The upstream estate that blocked this estate's last run has succeeded. Only runs of
+    /// releases up to 0.1.5 have this.
     Unblocked,
     /// This estate's plan was refused as stale.
     Stale,
@@ -135,6 +135,14 @@ impl UpstreamRun {
     pub fn new(estate: EstateReference, run: RunId, rollout: Rollout) -> UpstreamRun {
         UpstreamRun { estate, run, rollout }
     }
+}
+
+/// An estate that a run waits for.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AwaitedEstate {
+    pub estate: EstateReference,
+    /// Its open run, or else its last one.
+    pub run: Option<RunId>,
 }
 
 /// An upstream run that did not succeed.
@@ -191,36 +199,14 @@ impl Blocker {
         Blocker { estate, run, status, code }
     }
 
-    pub fn explanation(&self, stage: Option<&str>, is_rollback: bool) -> String {
-        let ending = match (self.status, &self.code) {
-            (None, _) => "did not end within a week".to_owned(),
-            (Some(status), None) if status.is_success() => {
-                "succeeded, but that estate now lacks a commit that this run would apply".to_owned()
-            }
-            (Some(status), code) => {
-                format!("ended as \"{}\"", PlainStatus::with_code(status, code.as_deref()))
+    pub fn explanation(&self) -> String {
+        let ending = match self.status {
+            None => "did not end within a week".to_owned(),
+            Some(status) => {
+                format!("ended as \"{}\"", PlainStatus::with_code(status, self.code.as_deref()))
             }
         };
-        let run = &self.run;
-        let estate = &self.estate.0;
-        let (other, now) = match stage {
-            None if is_rollback => (estate.to_string(), "To plan it now"),
-            None => (format!("the upstream estate {estate}"), "To plan it now"),
-            Some(stage) => (
-                format!("{estate}, in the earlier stage {stage},"),
-                "To plan it now, for an approver to override the stage",
-            ),
-        };
-        let again = if is_rollback {
-            "A rollback does not start again by itself.".to_owned()
-        } else {
-            format!("This estate is planned again when a run of {estate} succeeds.")
-        };
-        format!(
-            "Blocked: run {run} of {other} {ending}. Nothing was changed. {again} {now}, run \
-             `{resubmit}`.",
-            resubmit = Remedy::Resubmit
-        )
+        format!("Blocked: run {} of {} {ending}. Nothing was changed.", self.run, self.estate.0)
     }
 }
 

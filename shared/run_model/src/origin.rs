@@ -5,19 +5,19 @@
 
 use crate::artifact::ArtifactReference;
 use crate::author::{Author, Retried};
+use crate::board::Kind;
 use crate::changed_paths::ChangedPaths;
 use crate::earlier_commits::EarlierCommits;
-use crate::hold::HoldReasons;
+use crate::hold::{HoldReasons, Predecessor};
 use crate::kind::RunKind;
 use crate::options::RunOptions;
-use crate::order::{Cause, Reason, Rollout};
+use crate::order::{Cause, Rollout};
 use crate::preview_basis::PreviewBasis;
 use crate::promotion::Promotion;
 use crate::reference::{EstateReference, Mode, PlanReference, RunReference};
 use crate::run_changes::RunChanges;
-use crate::run_facts::{RunFacts, Scope, Trigger};
 use crate::source::{Commit, RunSource};
-use crate::state::{NewRun, previous_commit};
+use crate::state::NewRun;
 use crate::title::Title;
 use crate::upgrade::{self, RollbackTitle};
 use engine_model::environment::identifiers::{Principal, RunId};
@@ -105,22 +105,24 @@ pub struct Origin {
     pub rollback: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollback_title: Option<RollbackTitle>,
-    /// The hold under which its plan was rendered, or that of the run that it repeats.
+    /// The hold that was last shown with its plan.
     #[serde(default, alias = "unconfirmed", skip_serializing_if = "HoldReasons::is_empty")]
     pub hold: HoldReasons,
-    /// The hold in spite of which a person has requested it, or under which a preview was made. It
-    /// is only for display.
+    /// The hold of the estate under which a preview was made. It is only for display.
     #[serde(default, skip_serializing_if = "HoldReasons::is_empty")]
     pub overruled_hold: HoldReasons,
-    /// Whether an earlier estate has raised an objection since its plan was shown. The next
-    /// approval is refused, so that the approver sees it.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub has_new_objection: bool,
+    /// If the estate has applied no commit, the one whose place it seems to take.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub predecessor: Option<Predecessor>,
+    /// Whether the board has admitted its apply.
+    pub admission: Admission,
+    /// When `fetch` stored the source archive, in seconds since the epoch.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fetched: Option<i64>,
     /// Whether `fetch` still has to replace the commit with the latest one of its pull request.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub wants_latest_commit: bool,
-    /// Whether `fetch` takes the estate's applied commit instead of the head, if the branch has it.
-    /// After half a rollback, a run of the whole estate takes the rollback's commit.
+    /// Whether the run takes the estate's applied commit instead of the head, if the branch has it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub wants_applied_commit: bool,
     /// For a pull request that is behind its branch, whether the source archive is that of the
@@ -139,6 +141,17 @@ pub struct Origin {
     pub promotion: Option<Promotion>,
 }
 
+/// The copy of the board's admission that `apply` requires.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Admission {
+    Pending,
+    /// The plan with this digest may be applied.
+    Plan(String),
+    /// A release without a board has requested the run. An apply that has begun may go on.
+    BeforeBoard,
+}
+
 impl Serialize for Origin {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
         Origin::serialize(self, to)
@@ -148,7 +161,7 @@ impl Serialize for Origin {
 impl<'de> Deserialize<'de> for Origin {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Origin, D::Error> {
         let record = upgrade::with_kind(Value::deserialize(from)?);
-        record.and_then(Origin::deserialize).map_err(D::Error::custom)
+        record.map(upgrade::with_admission).and_then(Origin::deserialize).map_err(D::Error::custom)
     }
 }
 
@@ -180,6 +193,13 @@ pub enum OriginError {
         /// The run's mode.
         mode: Mode,
     },
+    /// The board has not admitted the apply.
+    #[error(
+        "it is not this plan's turn to be applied, or the deployment was upgraded while it waited; \
+         start a new run with `{resubmit}`",
+        resubmit = Remedy::Resubmit
+    )]
+    NotAdmitted,
     /// The source may be unreviewed.
     #[error(
         "the run's source is not on the estate's branch, so only the preview function may plan it, \
@@ -223,7 +243,9 @@ impl Origin {
             rollback_title: None,
             hold: HoldReasons::default(),
             overruled_hold: HoldReasons::default(),
-            has_new_objection: false,
+            predecessor: None,
+            admission: Admission::Pending,
+            fetched: None,
             planned_by: None,
             wants_latest_commit: false,
             wants_applied_commit: false,
@@ -304,27 +326,35 @@ impl Origin {
             before: None,
             requested,
             plan: Some(plan),
-            planned_by: Some(self.facts().planner().clone()),
+            planned_by: Some(self.planned_by.as_ref().unwrap_or(&self.run).clone()),
+            admission: Admission::Pending,
             cause: None,
             stopped_by: None,
             ..self.clone()
         }
     }
 
-    /// Whether the run needs an approval. Even if the estate's policy requires none, a run needs
-    /// one if it has plan options, is a rollback, is held, or has a commit that an earlier stage
-    /// lacks.
+    /// Whether the run needs an approval for what was requested, whatever the board says.
     pub fn needs_approval(&self, policy: &Approvals) -> bool {
-        policy.required
-            || !self.options.is_empty()
-            || self.rollback.is_some()
-            || !self.hold.is_empty()
-            || self.needs_override()
+        policy.required || !self.options.is_empty()
     }
 
-    /// Whether a person has asked for this very run.
-    pub fn is_requested(&self) -> bool {
-        matches!(self.kind, RunKind::Submitted | RunKind::SavedPlan)
+    /// What the run does to its estate.
+    pub fn board_kind(&self) -> Kind {
+        let options = &self.options;
+        if self.kind == RunKind::AutomaticRevert {
+            Kind::Revert
+        } else if options.destroys_estate() {
+            Kind::Destroy
+        } else if matches!(self.source, RunSource::Bundle(_)) {
+            Kind::Upload
+        } else if !options.variables.is_empty() {
+            Kind::Variables
+        } else if options.is_partial() || !options.replace.is_empty() {
+            Kind::Partial
+        } else {
+            Kind::Full
+        }
     }
 
     /// Whether the run may remove what estates downstream still use, because no pull request has
@@ -335,52 +365,7 @@ impl Origin {
 
     /// Whether a person has requested the run, and it undoes a newer commit.
     pub fn is_submitted_rollback(&self) -> bool {
-        self.rollback.is_some() && self.facts().trigger.is_submitted()
-    }
-
-    /// Whether it is the automatic run that gives changed outputs to a rolled-back estate.
-    pub fn brings_outputs_to_applied_commit(&self) -> bool {
-        self.kind == RunKind::FollowUp && self.wants_applied_commit
-    }
-
-    /// The run as its estate's ledger sees it.
-    pub fn facts(&self) -> RunFacts {
-        let scope = match &self.options {
-            options if options.is_empty() => Scope::Full,
-            options if options.destroys_estate() => Scope::Destroy,
-            options if options.is_partial() => Scope::Partial,
-            _ => Scope::FullWithOptions,
-        };
-        let trigger = match (self.kind, self.cause.as_ref().map(|cause| cause.reason)) {
-            (RunKind::Submitted, _) => Trigger::Request,
-            (RunKind::SavedPlan, _) => Trigger::SavedPlan,
-            (RunKind::RepeatedRequest, _) => Trigger::RepeatedRequest,
-            _ if self.brings_outputs_to_applied_commit() => Trigger::Upstream,
-            (RunKind::FollowUp, Some(Reason::Stale)) => Trigger::Repetition,
-            (RunKind::FollowUp, _) => Trigger::Upstream,
-            (RunKind::Push, _) if previous_commit(self.before.as_deref()).is_none() => {
-                Trigger::NewBranch
-            }
-            (RunKind::Push, _) if self.author == Author::Schedule => Trigger::Check,
-            (RunKind::Push, _) => Trigger::Push,
-            _ => Trigger::Drift,
-        };
-        // A run that another has caused keeps that one's pusher, who may only have merged.
-        let authors = match self.cause {
-            Some(_) => self.authors.clone(),
-            None => self.logins().map(str::to_owned).collect(),
-        };
-        RunFacts {
-            id: self.run.clone(),
-            commit: self.commit.as_ref().map(|commit| commit.sha.clone()),
-            scope,
-            applies_targets: self.options.applies_targets(),
-            trigger,
-            authors,
-            rollback: self.rollback.clone(),
-            planned_by: self.planned_by.clone(),
-            requested: self.requested,
-        }
+        self.rollback.is_some() && self.kind.is_requested()
     }
 
     /// Whether an earlier stage lacks the run's commit. Only a person's explicit override then

@@ -89,7 +89,9 @@ impl PlainStatus {
         let because = |reason: &str| Some(reason.to_owned());
         let waiting = |words: &str| awaited.map(|awaited| format!("{words} {awaited}"));
         let (label, reason) = match status {
-            Status::Fetched if awaited.is_some() => (Label::Queued, waiting("after")),
+            Status::Fetched | Status::Planned if awaited.is_some() => {
+                (Label::Queued, waiting("after"))
+            }
             Status::Requested | Status::Fetched | Status::Planned => (Label::Planning, None),
             Status::WaitingForApproval => (Label::WaitingForApproval, waiting("needs")),
             Status::Approved | Status::Validated | Status::Applying => (Label::Applying, None),

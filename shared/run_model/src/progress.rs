@@ -3,7 +3,7 @@
 
 use crate::artifact::ArtifactReference;
 use crate::counts::PlanCounts;
-use crate::order::{Blocker, UpstreamRun};
+use crate::order::{AwaitedEstate, Blocker};
 use crate::person::PlanAuthors;
 use crate::reference::{EstateReference, PlanReference};
 use crate::runner::{StepLocation, StepName};
@@ -23,6 +23,7 @@ pub struct RunProgress {
     pub updated: i64,
     /// The machine-readable reason why the run failed or was rejected.
     pub code: Option<String>,
+    /// The execution that has reported its end.
     pub execution: Option<String>,
     /// The token that resumes the waiting execution. It is never shown, because anyone who may send
     /// task results to the state machine could use it.
@@ -52,9 +53,13 @@ pub struct RunProgress {
     /// Where plan, validate and apply ran, in order.
     pub ran_on: Vec<StepLocation>,
 
-    pub waiting_for: Option<UpstreamRun>,
+    pub waiting_for: Option<AwaitedEstate>,
+    /// Whether its estate is `read_only`, so that it starts no apply.
+    pub is_paused: bool,
+    /// Whether it makes a plan while it waits. This is not stored.
+    pub plans_early: bool,
     pub blocked_by: Option<Blocker>,
-    /// The earlier stage whose run it waits for, or was blocked by.
+    /// The earlier stage that it waits for.
     pub held_by_stage: Option<String>,
     pub(crate) supersedes: SupersededRuns,
     /// The estates downstream, for the run of a pull request.
@@ -69,8 +74,6 @@ pub struct RunProgress {
     /// Whether its plan has left the read of another state to the apply, so that `read` may lack
     /// an estate.
     pub has_postponed_read: bool,
-    /// Whether it is a rollback that goes after those downstream, because its plan only removes.
-    pub goes_last: bool,
     /// The outputs that its apply changed.
     pub changed_outputs: BTreeSet<String>,
     /// The estates that must be applied before the rest of a preview can be planned.

@@ -25,6 +25,7 @@ pub struct Promotion {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Gap {
     pub estate: EstateReference,
+    /// Empty if the run waits for it for another reason than a stage.
     pub stage: String,
     pub reason: GapReason,
     /// The newest of the commits that the estate has not applied, oldest first.
@@ -80,9 +81,10 @@ impl Promotion {
         if !self.needs_override() {
             return None;
         }
+        let has_stage = self.gaps.iter().any(|gap| !gap.stage.is_empty());
+        let other = if has_stage { "an earlier stage" } else { "another estate" };
         let mut text =
-            "This plan goes ahead of an earlier stage, so its approval must be an override:"
-                .to_owned();
+            format!("This plan goes ahead of {other}, so its approval must be an override:");
         text.extend(self.gaps.iter().map(|gap| format!("\n- {}", gap.describe())));
         if self.unlisted > 0 {
             text.push_str(&format!("\n- and {} more estates", self.unlisted));
@@ -117,6 +119,7 @@ impl Gap {
         let older = (self.older_commits > 0).then(|| format!("and {} older", self.older_commits));
         let commits = commits.chain(older).collect::<Vec<_>>().join(", ");
         let problem = match self.reason {
+            GapReason::Behind if commits.is_empty() => "has not applied its changes".to_owned(),
             GapReason::Behind => format!("has not applied {commits}"),
             GapReason::RolledBack => format!("has rolled back {commits}"),
             GapReason::Reverted => {
@@ -132,6 +135,9 @@ impl Gap {
             }
             GapReason::Upload => "is not known to have applied this upload".to_owned(),
         };
+        if self.stage.is_empty() {
+            return format!("{} {problem}", self.estate.0);
+        }
         format!("{} (stage {}) {problem}", self.estate.0, self.stage)
     }
 }

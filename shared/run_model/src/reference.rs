@@ -71,7 +71,7 @@ pub struct PlanReference {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RunReference {
-    /// Its id, which is also the name of its execution.
+    /// Its id, which is also the name of its first execution.
     pub run: RunId,
     pub estate: EstateReference,
     /// Its purpose.
@@ -82,6 +82,26 @@ pub struct RunReference {
     /// The plan, once it was made.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plan: Option<PlanReference>,
+    /// The job of the board that the execution is doing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub job: Option<JobReference>,
+}
+
+impl RunReference {
+    /// The name of the execution that has this reference.
+    pub fn execution(&self) -> &str {
+        self.job.as_ref().map_or(self.run.as_str(), |job| &job.execution)
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct JobReference {
+    pub execution: String,
+    pub number: u64,
+    /// Whether it makes an early plan, which is not signed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_early: bool,
 }
 
 /// A step's response, from which the state machine chooses the next state.
@@ -90,11 +110,6 @@ pub struct RunReference {
 pub enum Answer {
     /// Continue with the next step.
     Success {
-        /// The updated run.
-        run: RunReference,
-    },
-    /// The plan needs an approval.
-    ApprovalRequired {
         /// The updated run.
         run: RunReference,
     },
@@ -131,7 +146,6 @@ impl Answer {
     pub fn run(&self) -> &RunReference {
         match self {
             Answer::Success { run }
-            | Answer::ApprovalRequired { run }
             | Answer::NothingToDo { run }
             | Answer::Rejected { run, .. }
             | Answer::Continue { run }
@@ -145,8 +159,6 @@ impl Answer {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
-    /// The plan is waiting for approval. This is the only outcome that does not end the run.
-    Waiting,
     /// All changes were made.
     Applied,
     /// The plan was made, and nothing is to be applied.
@@ -174,9 +186,6 @@ pub struct ReportInvocation {
     /// The machine-readable reason: a step's code, or the name of the state machine's error.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<String>,
-    /// The token that resumes the execution, if the run is waiting for approval.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub task_token: Option<String>,
     /// The ARN of the state machine. Without it, the request cannot start or wake executions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub machine: Option<String>,

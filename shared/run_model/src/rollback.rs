@@ -1,22 +1,11 @@
-//! Says what a rollback to an earlier commit would undo in an estate, from its ledger and its
-//! branch's log alone.
+//! Says what a rollback to an earlier commit would undo in an estate.
 
-use crate::branch_log::{BranchLog, CommitPosition};
-use crate::ledger::{Event, Follower, Ledger, Proposal};
+use crate::board::{Board, RunView};
+use crate::carried::{History, pushes};
+
 use crate::run_changes::ChangeList;
-use crate::run_facts::RunFacts;
 use engine_model::environment::identifiers::RunId;
 use project_settings::workspace::estate_of;
-
-/// The rollback of one estate.
-#[derive(Clone, Copy)]
-pub struct Rollback<'a> {
-    pub estate: Follower<'a>,
-    /// It must have been read after the ledger.
-    pub log: &'a BranchLog,
-    /// The full hash of the commit to go back to.
-    pub commit: &'a str,
-}
 
 /// Why an estate is not rolled back, although it may have later changes.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -27,8 +16,6 @@ pub enum LeftOut {
     ReadOnly,
     #[error("it was destroyed")]
     Destroyed,
-    #[error("its history is not known back to that commit; submit the commit for it instead")]
-    UnknownHistory,
     #[error(
         "it has nothing to undo yet, but its run {0} may still apply later changes; cancel that \
          run, or roll back again when it has ended"
@@ -36,56 +23,39 @@ pub enum LeftOut {
     Unfinished(RunId),
 }
 
-impl Rollback<'_> {
-    /// The applied changes that the commit lacks. Without any, the estate needs no rollback.
-    pub fn undoes(self, mut ledger: Ledger) -> Result<ChangeList, LeftOut> {
-        let position = self.place(&mut ledger).ok_or(LeftOut::UnknownHistory)?;
-        let changes = ledger.changes_undone_at(&position);
-        if changes.is_empty() {
-            match ledger.run_beyond(&position) {
-                Some(run) => Err(LeftOut::Unfinished(run.clone())),
-                None => Ok(changes),
-            }
-        } else if self.is_declared_later() {
-            Err(LeftOut::NotDeclared)
-        } else if self.estate.is_read_only {
-            Err(LeftOut::ReadOnly)
-        } else if ledger.is_destroyed() {
-            Err(LeftOut::Destroyed)
-        } else {
-            Ok(changes)
-        }
+/// The applied changes that a commit lacks. Without any, the estate needs no rollback.
+///
+/// `history` is that of a copy of `board` on which the rollback was requested as `run`.
+pub fn undoes(
+    board: &Board,
+    history: History<'_>,
+    run: &RunView<'_>,
+    commit: &str,
+) -> Result<ChangeList, LeftOut> {
+    let estate = history.name;
+    let changes = history.undone(run);
+    if changes.is_empty() {
+        let own = board.push_of(estate, commit).unwrap_or_default();
+        let lacked = history.view.lacked(estate);
+        let mut later = pushes(&lacked).filter(|push| push.at > own);
+        let first = later.find(|push| history.view.concerns(estate, push.at));
+        let open = board.open_runs().filter(|(name, _)| *name == estate);
+        let mut beyond = open.filter(|(_, run)| {
+            first.is_some_and(|push| board.planned_push(estate, run) >= Some(push.at))
+        });
+        return beyond.next().map_or(Ok(changes), |(_, run)| Err(LeftOut::Unfinished(run.clone())));
     }
-
-    /// Lists the rollback's run in the ledger before it is fetched, so that the estates after this
-    /// one wait for it.
-    pub fn enter(self, ledger: &mut Ledger, run: RunFacts) {
-        if let Some(place) = self.place(ledger) {
-            ledger.handle(&Event::Proposed(&Proposal { run, place }));
-        }
-    }
-
-    /// Brings the ledger up to the head, and back to the commit.
-    fn place(self, ledger: &mut Ledger) -> Option<CommitPosition> {
-        let Rollback { estate, log, commit } = self;
-        let position = log.place(commit)?;
-        ledger.handle(&Event::BranchMoved { estate, log });
-        if ledger.position() != Some(log.head()) {
-            return None;
-        }
-        let oldest = ledger.history().next()?;
-        if position.later.contains(oldest) {
-            let moves = log.between(commit, oldest)?;
-            ledger.handle(&Event::HistoryExtended { estate, moves });
-        }
-        Some(position)
-    }
-
-    fn is_declared_later(self) -> bool {
-        let name = estate_of(self.estate.name);
-        let edits = self.log.since(self.commit).unwrap_or_default().iter();
-        let first =
-            edits.map(|step| &step.settings).find(|edit| edit.adds(name) || edit.removes(name));
-        first.is_some_and(|edit| edit.adds(name))
+    let name = estate_of(history.follower.name);
+    let moves = history.log.since(commit).unwrap_or_default();
+    let mut edits = moves.iter().map(|step| &step.settings);
+    if edits.find(|edit| edit.adds(name) || edit.removes(name)).is_some_and(|edit| edit.adds(name))
+    {
+        Err(LeftOut::NotDeclared)
+    } else if board.settings_of(estate).is_some_and(|settings| settings.is_paused) {
+        Err(LeftOut::ReadOnly)
+    } else if board.is_destroyed(estate) {
+        Err(LeftOut::Destroyed)
+    } else {
+        Ok(changes)
     }
 }

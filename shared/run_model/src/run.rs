@@ -10,14 +10,13 @@ mod stored;
 pub use stored::{RequestCopy, StoredRun};
 
 use crate::author::Author;
-use crate::codes::{BLOCKED, OVERTAKEN, UNAVAILABLE};
+use crate::codes::{ABANDONED, BLOCKED, UNAVAILABLE};
 use crate::kind::RunKind;
 use crate::options::RunOptions;
 use crate::order::Rollout;
 use crate::origin::Origin;
 use crate::progress::RunProgress;
 use crate::reference::{EstateReference, RunReference};
-use crate::run_facts::{RunFacts, Scope};
 use crate::source::Commit;
 use crate::state::previous_commit;
 use crate::status::Status;
@@ -74,7 +73,7 @@ impl<R> Run<R> {
         let code = self.progress.code.as_deref();
         match self.status {
             Status::Superseded | Status::TimedOut => true,
-            Status::Failed => matches!(code, Some(BLOCKED | OVERTAKEN | UNAVAILABLE)),
+            Status::Failed => matches!(code, Some(BLOCKED | ABANDONED | UNAVAILABLE)),
             Status::Rejected => code == Some(RejectCode::Stale.as_str()),
             _ => false,
         }
@@ -101,6 +100,7 @@ impl<R: AnyRequest> Run<R> {
             mode: self.unverified_request().mode(),
             bundle: self.progress.bundle.clone(),
             plan: self.progress.plan.clone(),
+            job: None,
         }
     }
 
@@ -144,23 +144,13 @@ impl Run {
         }
     }
 
-    /// Whether it has failed only because another run changed the estate after its plan.
-    pub fn was_overtaken(&self) -> bool {
-        self.progress.code.as_deref() == Some(OVERTAKEN)
-    }
-
-    pub fn scope(&self) -> Scope {
-        self.facts().scope
-    }
-
-    /// The run as its estate's ledger sees it.
-    pub fn facts(&self) -> RunFacts {
-        self.request.facts()
-    }
-
     /// The authors that the run's push, its request or the run that caused it names.
     pub fn named_authors(&self) -> BTreeSet<String> {
-        self.facts().authors
+        // A run that another has caused keeps that one's pusher, who may only have merged.
+        match self.request.cause {
+            Some(_) => self.request.authors.clone(),
+            None => self.request.logins().map(str::to_owned).collect(),
+        }
     }
 
     /// The commit that the run's push followed.

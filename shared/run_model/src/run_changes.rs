@@ -47,10 +47,6 @@ pub struct CarriedCommit {
     pub sha: String,
     /// Whether it is known to change a file that the estate uses.
     pub changes_estate: bool,
-    /// Whether both came in one push, as from a merge queue, so that it has no run of its own.
-    pub is_of_same_push: bool,
-    /// Whether a later commit has changed the estate again, and so may have taken it back.
-    pub is_followed_by_change: bool,
 }
 
 impl RunChanges {

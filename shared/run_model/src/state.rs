@@ -59,7 +59,7 @@ pub struct RunState {
     pub requested: i64,
     /// When this state was last written.
     pub updated: i64,
-    /// The execution that runs it.
+    /// The execution that has reported its end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub execution: Option<String>,
     /// The source archive, once it has been fetched.
@@ -179,6 +179,7 @@ impl NewRun {
             mode: self.kind.mode(),
             bundle: self.bundle.clone(),
             plan: self.plan.clone(),
+            job: None,
         }
     }
 }

@@ -64,6 +64,15 @@ pub(crate) fn with_kind(mut record: Value) -> Result<Value, serde_json::Error> {
     Ok(record)
 }
 
+/// Gives an origin its `admission`. Releases up to 0.1.5 had no board.
+pub(crate) fn with_admission(mut origin: Value) -> Value {
+    if let Some(fields) = origin.as_object_mut() {
+        fields.remove("has_new_objection");
+        fields.entry("admission").or_insert_with(|| "before_board".into());
+    }
+    origin
+}
+
 /// The title of the commit that a rollback undoes. `Origin::changes` has replaced it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
@@ -75,7 +84,7 @@ impl RollbackTitle {
     }
 }
 
-/// The older runs that a run supersedes. The estate's ledger has replaced this list, which is only
+/// The older runs that a run supersedes. The board has replaced this list, which is only
 /// kept when the state is rewritten.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]

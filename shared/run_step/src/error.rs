@@ -188,7 +188,9 @@ impl StepError {
                 _ => false,
             },
             StepError::State(RunStateError::Store(error)) => is_transient(error),
-            StepError::State(RunStateError::Contended { .. }) => true,
+            StepError::State(RunStateError::Contended { .. } | RunStateError::BoardContended) => {
+                true
+            }
             StepError::Approval(ApprovalError::Store(error)) => is_transient(error),
             StepError::Artifact(ArtifactError::Store(error)) => is_transient(error),
             StepError::Run(error) => match &**error {

@@ -14,7 +14,6 @@ pub mod parse_cache;
 pub mod preview_result;
 pub mod programs;
 pub mod remote_modules;
-pub mod removals;
 pub mod retiring;
 pub mod run_settings;
 pub mod step;

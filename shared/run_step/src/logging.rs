@@ -97,7 +97,6 @@ impl Outcome {
     pub fn from_answer(answer: &Answer) -> Outcome {
         match answer {
             Answer::Success { .. } => Outcome::success(),
-            Answer::ApprovalRequired { .. } => Outcome::new("approval_required"),
             Answer::NothingToDo { .. } => Outcome::new("nothing_to_do"),
             Answer::Rejected { code, .. } => Outcome::new("rejected").with_code(code),
             Answer::Continue { .. } => Outcome::new("continue"),

@@ -87,7 +87,7 @@ impl<'a> Step<'a> {
         stores: Stores,
         (estate, source): (EstateReference, RunSource),
     ) -> Result<Step<'a>, StepError> {
-        // Use a drift check, because it fetches exactly the given source and ignores the ledger
+        // Use a drift check, because it fetches exactly the given source and ignores the board
         // and the changed paths.
         let run = RunId::new(&*environment.random);
         let new = NewRun {

@@ -42,7 +42,7 @@ impl AnnouncedRuns {
         let mut state = StoredRun::new(origin.clone(), self.write_id, origin.requested);
         if self.is_settled {
             let code = Some(UNTOUCHED.to_owned());
-            let end = Event::Reported { outcome: Outcome::Planned, code, task_token: None };
+            let end = Event::Reported { outcome: Outcome::Planned, code };
             state = lifecycle::handle(state, &end).state;
         } else if now - origin.requested >= BEGINS_WITHIN {
             state = lifecycle::handle(state, &Event::Abandoned).state;

@@ -1,20 +1,19 @@
 //! Approvals: who approved or declined which plan.
 //!
-//! An approval is a separate record that is written once: by `api`, or by `report` for a pull
+//! An approval is a separate record that is written once for each plan: by `api`, or by `report` for a pull
 //! request's review or an automatic revert. It identifies the plan by the digest that the plan's
 //! MAC covers, so only the reviewed plan can be applied. The apply step reads this record and does
 //! not trust the run's status.
 
 use crate::json_record::encode;
 use crate::keys;
-use crate::ledger::branch::Branch;
 use crate::states::{RunStateError, RunStates};
 use engine_model::environment::identifiers::{PlanId, Principal, RunId};
 use project_settings::Approvals;
 use records::StoreError;
 use run_model::approvers::{Allowed, Occasion, Refusal, is_approver, may_approve};
+use run_model::board::View;
 use run_model::deployment::Deployment;
-use run_model::ledger::Event;
 use run_model::origin::Origin;
 use run_model::person::{Authorship, PlanAuthors};
 use run_model::plain_status::PlainStatus;
@@ -117,7 +116,7 @@ pub enum ApprovalError {
     /// The store failed.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// The run's recorded request ([`Origin`]) or its estate's ledger cannot be read.
+    /// The run's recorded request ([`Origin`]) or the board cannot be read.
     #[error(transparent)]
     State(#[from] RunStateError),
     /// The run is not waiting for approval.
@@ -186,6 +185,7 @@ pub fn waiting_plan<'s>(
 pub async fn check(
     states: &RunStates,
     deployment: &Deployment,
+    view: &View<'_>,
     run: &Run,
     principal: &Principal,
     occasion: Occasion,
@@ -194,31 +194,49 @@ pub async fn check(
     // The authors cost several requests.
     let needs_authors = !deployment.approvals(estate).author_may_approve
         && is_approver(deployment, estate, principal, occasion);
-    let authors = if needs_authors { authors(states, run).await? } else { PlanAuthors::default() };
+    let authors = if needs_authors {
+        authors(states, deployment, view, run).await?
+    } else {
+        PlanAuthors::default()
+    };
     Ok(may_approve(deployment, estate, &principal.into(), occasion, &authors)?)
 }
 
 /// The authors of a run's plan.
-pub async fn authors(states: &RunStates, state: &Run) -> Result<PlanAuthors, RunStateError> {
+pub async fn authors(
+    states: &RunStates,
+    deployment: &Deployment,
+    view: &View<'_>,
+    state: &Run,
+) -> Result<PlanAuthors, RunStateError> {
     let mut rendering = states.rendering(&state.estate, &state.id).await?;
     if rendering.is_none() && state.status() == Status::Fetched {
         rendering =
             states.early_plan(&state.estate, &state.id).await?.and_then(|plan| plan.rendering);
     }
-    authors_with(states, state, rendering.and_then(|rendering| rendering.authorship)).await
+    authors_with(
+        states,
+        deployment,
+        view,
+        state,
+        rendering.and_then(|rendering| rendering.authorship),
+    )
+    .await
 }
 
 /// Like [`authors`], with the result of looking up the plan's pull requests, if there is one.
 pub async fn authors_with(
     states: &RunStates,
+    deployment: &Deployment,
+    view: &View<'_>,
     state: &Run,
     authorship: Option<Authorship>,
 ) -> Result<PlanAuthors, RunStateError> {
-    let mut ledger = states.ledger(state).await?;
-    if let Some(commit) = state.commit()
-        && let Some(log) = states.branch_log(&Branch::from_commit(commit)).await?
-    {
-        ledger.handle(&Event::PushersRead(&log));
+    // The webhook of a push may have arrived since the plan was rendered.
+    let mut contributions = Vec::new();
+    if let Some(run) = view.run(&state.estate, &state.id) {
+        let history = states.history(deployment, &state.estate).await?;
+        contributions = history.on(view).contributions(&run);
     }
     let Authorship { mut logins, merged_commits, .. } = authorship.unwrap_or_else(|| {
         // Without looked-up pull requests, every pusher counts as an author.
@@ -226,8 +244,7 @@ pub async fn authors_with(
             state.request.logins().map(str::to_owned).chain(state.request.pushed_by());
         Authorship { logins: named_logins.collect(), ..Authorship::default() }
     });
-    let direct = ledger
-        .contributions(&state.facts())
+    let direct = contributions
         .into_iter()
         .filter(|edit| edit.commit.as_ref().is_none_or(|commit| !merged_commits.contains(commit)));
     logins.extend(direct.flat_map(|edit| edit.authors));
@@ -285,13 +302,30 @@ async fn store(
     if states.create_record(&key, encode(&approval)).await? {
         return Ok(approval);
     }
-    match find(states, estate, run).await? {
-        Some(before) if before.decision == *decision && before.principal == *principal => {
-            Ok(before)
-        }
-        Some(before) => Err(ApprovalError::Decided(Box::new(before))),
-        None => Err(ApprovalError::Missing { run: run.clone() }),
+    let Some((before, version)) = states.read_json::<Approval>(&key).await? else {
+        return Err(ApprovalError::Missing { run: run.clone() });
+    };
+    // A run that has planned again needs another approval.
+    if before.decision == Decision::Approved && before.plan_digest != approval.plan_digest {
+        let written = states.store().put_if_version(&key, encode(&approval), &version).await;
+        written.map_err(|error| RunStateError::from(error).contended_for(run))?;
+        return Ok(approval);
     }
+    if before.decision == *decision && before.principal == *principal {
+        return Ok(before);
+    }
+    Err(ApprovalError::Decided(Box::new(before)))
+}
+
+/// The decision that counts for a plan: its own, or the rejection of an earlier plan of its run.
+pub async fn find_for(
+    states: &RunStates,
+    estate: &EstateReference,
+    run: &RunId,
+    plan_digest: &str,
+) -> Result<Option<Approval>, ApprovalError> {
+    let approval = find(states, estate, run).await?;
+    Ok(approval.filter(|it| it.decision == Decision::Declined || it.plan_digest == plan_digest))
 }
 
 /// The decision on a run's plan, if there is one.
@@ -329,6 +363,7 @@ pub async fn require(
     let missing = || ApprovalError::Missing { run: run.clone() };
     match find(states, estate, run).await? {
         Some(approval) if approval.decision == Decision::Declined => Err(missing()),
+        Some(approval) if approval.plan_digest != plan.plan_digest && !policy.required => Ok(None),
         Some(approval) if approval.plan_digest != plan.plan_digest => {
             Err(ApprovalError::OtherPlan {
                 run: run.clone(),

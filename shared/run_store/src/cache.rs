@@ -1,7 +1,7 @@
 //! Reads one record for each of many estates with a few requests.
 //!
 //! A cache holds a copy of every record with its version. One listing shows which copies are
-//! outdated, and only those are read. `read_all` and `read_some` do all of this.
+//! outdated, and only those are read. `read_some` does all of this.
 
 use crate::document::{self, Document, IfDamaged};
 use crate::json_record::encode;
@@ -45,26 +45,8 @@ impl<T: Clone + PartialEq + Serialize + DeserializeOwned> Document for Cache<T> 
 /// otherwise. The value must change only when the record does. Costs two requests, plus those of
 /// `read` and one to save the cache.
 ///
-/// The second argument of `read` says whether the record exists.
-pub(crate) async fn read_all<'e, T, F>(
-    states: &RunStates,
-    source: Source,
-    estates: &'e [EstateReference],
-    read: impl Fn(&'e EstateReference, bool) -> F,
-) -> Result<BTreeMap<EstateReference, T>, RunStateError>
-where
-    T: Clone + PartialEq + Serialize + DeserializeOwned,
-    F: Future<Output = Result<T, RunStateError>>,
-{
-    let read = |estate, exists| {
-        let value = read(estate, exists);
-        Some(async { value.await.map(Some) })
-    };
-    read_some(states, source, estates, read).await
-}
-
-/// Like [`read_all`], but `read` can leave an estate out: it returns `None` if there is nothing to
-/// read, and its future returns `None` if it gives up.
+/// The second argument of `read` says whether the record exists. `read` can leave an estate out: it
+/// returns `None` if there is nothing to read, and its future returns `None` if it gives up.
 pub(crate) async fn read_some<'e, T, F>(
     states: &RunStates,
     source: Source,

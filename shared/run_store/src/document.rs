@@ -2,7 +2,7 @@
 //!
 //! Use [`RunStates::change_document`] for a record that changes, and
 //! [`RunStates::create_record`] for one that does not. A record with rules of its own, such as a
-//! ledger that is upgraded when it is read, passes its own attempt to `retry_conflicts`.
+//! branch's log, passes its own attempt to `retry_conflicts`.
 
 use crate::json_record::encode;
 use crate::states::{RunStateError, RunStates, retry_conflicts};

@@ -30,15 +30,11 @@ pub struct EarlyPlan {
     pub messages: Vec<Message>,
     /// The commit that this plan would roll back, as shown to the approver.
     pub rollback: Option<String>,
-    /// The estates downstream that would not be rolled back before it.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub left_behind: BTreeSet<EstateReference>,
 }
 
 impl Document for EarlyPlan {}
 
-/// A person's approval of the plan that a run made while it waited for other estates
-/// ([`EarlyPlan`]), with the facts that held at the time of approval. Only the `api` function
+/// A person's approval of a plan that its run may make again, such as an [`EarlyPlan`], with the facts that held at the time of approval. Only the `api` function
 /// writes it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EarlyApproval {
@@ -52,9 +48,7 @@ pub struct EarlyApproval {
     /// Whether the permission came from the approver's own entry, which can be checked again, and
     /// not only from a group.
     pub has_own_permission: bool,
-    /// Whether the earlier stages had applied the commit.
-    pub is_promoted: bool,
-    /// Copied from [`EarlyPlan::rollback`].
+    /// The commit that the plan would roll back.
     pub rollback: Option<String>,
 }
 
@@ -93,17 +87,17 @@ impl RunStates {
     }
 
     /// Stores the plan that a run made while waiting for other estates, unless one is already
-    /// stored for the run.
+    /// stored for the run. Returns the stored one.
     pub async fn record_early_plan(
         &self,
         estate: &EstateReference,
         run: &RunId,
         plan: &EarlyPlan,
-    ) -> Result<(), RunStateError> {
+    ) -> Result<EarlyPlan, RunStateError> {
         let add = |stored: &mut Option<EarlyPlan>| {
             stored.get_or_insert_with(|| plan.clone());
         };
-        self.change_document(&keys::early_plan(estate, run)?, add).await.map(drop)
+        Ok(self.change_document(&keys::early_plan(estate, run)?, add).await?.unwrap_or_default())
     }
 
     pub async fn early_approval(

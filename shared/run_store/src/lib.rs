@@ -1,4 +1,4 @@
-//! The records of a deployment: run states, origins, approvals, ledgers, findings, events and
+//! The records of a deployment: run states, origins, approvals, the board, findings, events and
 //! summaries. [`keys`] lists their keys, and each module changes its records by compare-and-swap.
 
 #![warn(clippy::let_underscore_must_use, clippy::unused_result_ok)]
@@ -13,12 +13,12 @@ pub mod document;
 pub mod drift;
 pub mod early_plan;
 pub mod events;
+pub mod history;
 pub mod inventory;
 pub mod joint_approval;
 pub mod journal;
 pub mod json_record;
 pub mod keys;
-pub mod ledger;
 pub mod marked_artifacts;
 mod origin;
 mod push;
@@ -26,6 +26,7 @@ mod recent;
 mod recent_keys;
 pub mod rendering;
 pub mod standard_artifacts;
+pub mod standing;
 pub mod states;
 pub mod stores;
 pub mod summary;

@@ -1,8 +1,7 @@
 //! The rules about pushes that `api`, `fetch` and `report` share.
 
-use crate::ledger::branch::Branch;
+use crate::history::branch::Branch;
 use crate::states::{RunStateError, RunStates};
-use run_model::author::Author;
 use run_model::ids::repetition_of;
 use run_model::run::StoredRun;
 use run_model::source::RunSource;
@@ -34,15 +33,7 @@ impl RunStates {
         let RunSource::Commit(commit) = &push.source else {
             return Ok(false);
         };
-        // The deployment has just found that the estate is due.
-        if push.author == Author::Schedule {
-            return Ok(true);
-        }
-        let Some(ledger) = self.stored_ledger(&push.estate).await? else { return Ok(false) };
         let log = self.branch_log(&Branch::from_commit(commit)).await?;
-        let begins_at_head = log.is_some_and(|log| Some(log.head()) == push.before.as_deref());
-        // The log may have moved already, while it was found out which estates the push affects.
-        let is_next = begins_at_head || ledger.position() == push.before.as_deref();
-        Ok(is_next && !ledger.has_abandoned(&commit.sha))
+        Ok(log.is_some_and(|log| Some(log.head()) == push.before.as_deref()))
     }
 }

@@ -1,12 +1,15 @@
 //! A run's plan as people see it. Only `report`, which runs no providers, can write these records
 //! and the artifacts that they name.
 
+use crate::document::Document;
 use crate::json_record::encode;
 use crate::states::{RunStateError, RunStates};
 use crate::{approval, keys};
 use engine_model::environment::identifiers::RunId;
 use run_model::artifact::ArtifactReference;
+use run_model::board;
 use run_model::counts::{ChangeCounts, PlanCounts, RecordChanges};
+use run_model::origin::Admission;
 use run_model::person::Authorship;
 use run_model::reference::{EstateReference, PlanReference};
 use run_model::run::lifecycle::{self, Event};
@@ -15,8 +18,8 @@ use run_model::runner::StepName;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// The text and the page data of one plan, and which plan that is. A run has at most one, and it
-/// never changes.
+/// The text and the page data of one plan, and which plan that is. It is withdrawn when the run
+/// plans again.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rendering {
     /// The signed plan. Its MAC was verified, and it matches the run's origin.
@@ -57,7 +60,16 @@ pub struct Rendering {
     /// Set for the plan of a pull request, if a review can approve it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reviewable: Option<Reviewable>,
+    /// What the board was told about a signed plan.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub on_board: Option<board::SavedPlan>,
+    /// When a signed plan stops waiting, in seconds since the epoch.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waits_until: Option<i64>,
 }
+
+/// A withdrawn rendering is stored as `null`.
+impl Document for Option<Rendering> {}
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reviewable {
@@ -88,6 +100,8 @@ impl Rendering {
             pull_request: None,
             serial: None,
             reviewable: None,
+            on_board: None,
+            waits_until: None,
         }
     }
 
@@ -106,7 +120,7 @@ impl RunStates {
         estate: &EstateReference,
         run: &RunId,
     ) -> Result<Option<Rendering>, RunStateError> {
-        Ok(self.read_json(&keys::rendering(estate, run)?).await?.map(|(rendering, _)| rendering))
+        Ok(self.document::<Option<Rendering>>(&keys::rendering(estate, run)?).await?.flatten())
     }
 
     /// Stores a rendering, and returns the one that was stored first.
@@ -119,8 +133,29 @@ impl RunStates {
         if self.create_record(&keys::rendering(estate, run)?, encode(&rendering)).await? {
             return Ok(rendering);
         }
-        let first = self.rendering(estate, run).await?;
-        first.ok_or_else(|| RunStateError::Contended { run: run.clone() })
+        let add = |stored: &mut Option<Option<Rendering>>| {
+            let first = stored.get_or_insert_default();
+            // A repeated step may have found that the same plan needs an approval after all.
+            if first
+                .as_ref()
+                .is_none_or(|first| first.plan.is_some() && first.plan == rendering.plan)
+            {
+                *first = Some(rendering.clone());
+            }
+        };
+        let first = self.change_document(&keys::rendering(estate, run)?, add).await?;
+        first.flatten().ok_or_else(|| RunStateError::Contended { run: run.clone() })
+    }
+
+    /// Changes or withdraws a run's rendering, if it has one.
+    pub async fn change_rendering(
+        &self,
+        estate: &EstateReference,
+        run: &RunId,
+        change: impl Fn(&mut Option<Rendering>) + Send + Sync,
+    ) -> Result<(), RunStateError> {
+        let change = |stored: &mut Option<Option<Rendering>>| stored.iter_mut().for_each(&change);
+        self.change_document(&keys::rendering(estate, run)?, change).await.map(drop)
     }
 
     /// Reads a run's state and passes it through [`RunStates::with_rendering`].
@@ -159,7 +194,13 @@ impl RunStates {
         let counts = rendering.counts();
         let mut position = rendering.notes_before.min(state.progress.notes.len());
         let is_undecided = rendering.needs_approval
-            && !matches!(approval::find(self, &state.estate, &state.id).await, Ok(Some(_)));
+            && match origin.admission {
+                Admission::Pending => true,
+                Admission::Plan(_) => false,
+                Admission::BeforeBoard => {
+                    !matches!(approval::find(self, &state.estate, &state.id).await, Ok(Some(_)))
+                }
+            };
         if is_undecided {
             // A step's output can imitate a plan, so put the real plan last, where an approver
             // reads it.

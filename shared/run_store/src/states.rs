@@ -29,6 +29,11 @@ pub enum RunStateError {
     /// The store failed.
     #[error(transparent)]
     Store(#[from] StoreError),
+    /// The board cannot be used until a person has acted.
+    #[error("{0}")]
+    Board(String),
+    #[error("cannot update the order of runs because of concurrent updates; try again")]
+    BoardContended,
     /// There is no such run.
     #[error(
         "run {run} was not found in estate {estate}; check the estate, and give the full run ID"

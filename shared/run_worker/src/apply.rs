@@ -25,6 +25,7 @@ use language::source::Sources;
 use prepare::{Prepared, prepare};
 use run_model::deployment::Deployment;
 use run_model::options::Unresolved;
+use run_model::origin::{Admission, OriginError};
 use run_model::reference::{Answer, Invocation, PlanReference};
 use run_model::run::lifecycle::Event;
 use run_model::runner::{Runner, StepAnswer, StepName};
@@ -114,7 +115,15 @@ async fn require_approval(
     let estate = &step.run.estate;
     let policy = deployment.approvals(&estate.0);
     let approved_by = approval::require(&step.states, policy, estate, &step.run.run, plan).await?;
-    // A run that was waiting for approval when the deployment was updated has no recorded request
+    let is_admitted = match step.state.origin().map(|origin| &origin.admission) {
+        Some(Admission::Plan(digest)) => *digest == plan.plan_digest,
+        Some(Admission::Pending) => false,
+        Some(Admission::BeforeBoard) | None => step.state.status() == Status::Applying,
+    };
+    if !is_admitted {
+        return Err(OriginError::NotAdmitted.into());
+    }
+    // A run that was applying when the deployment was updated has no recorded request
     // (`Origin`). Only the approval record, which no function that runs providers can write,
     // vouches for its plan.
     if approved_by.is_none() && step.origin()?.needs_approval(policy) {

@@ -4,7 +4,6 @@ mod conclude;
 mod planning;
 mod prepare;
 mod purpose;
-mod removals;
 mod usage;
 
 use crate::disk_lock::DiskAccess;

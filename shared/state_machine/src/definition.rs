@@ -64,35 +64,12 @@ pub(super) struct Task {
     #[serde(default)]
     pub(super) result_path: Placement,
     pub(super) output_path: Option<Path>,
-    timeout_seconds: Option<u32>,
-    timeout_seconds_path: Option<Path>,
+    pub(super) timeout_seconds: u32,
     #[serde(default)]
     pub(super) retry: Vec<Retrier>,
     #[serde(default)]
     pub(super) catch: Vec<Catcher>,
     pub(super) next: String,
-}
-
-impl Task {
-    fn checked(self) -> Result<Task, String> {
-        if self.timeout_seconds.is_some() == self.timeout_seconds_path.is_some() {
-            return Err("set either `TimeoutSeconds` or `TimeoutSecondsPath`".to_owned());
-        }
-        Ok(self)
-    }
-
-    /// The timeout in seconds, for this input of the state.
-    ///
-    /// Unlike on AWS, a stored execution continues with the newest definition. If its input lacks
-    /// the timeout that this definition reads, it waits for a day.
-    pub(super) fn timeout(&self, input: &Value) -> u32 {
-        let from_input = || {
-            let seconds =
-                self.timeout_seconds_path.as_ref()?.find(input, &Value::Null)?.as_u64()?;
-            u32::try_from(seconds).ok()
-        };
-        self.timeout_seconds.or_else(from_input).unwrap_or(24 * 60 * 60)
-    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
@@ -499,7 +476,7 @@ impl Definition {
 fn state(mut value: Value) -> Result<State, String> {
     let kind = value.as_object_mut().and_then(|fields| fields.remove("Type"));
     Ok(match kind.as_ref().and_then(Value::as_str).unwrap_or_default() {
-        "Task" => State::Task(Box::new(read::<Task>(value)?.checked()?)),
+        "Task" => State::Task(Box::new(read::<Task>(value)?)),
         "Map" => State::Map(Box::new(read(value)?)),
         "Choice" => State::Choice(read(value)?),
         "Wait" => State::Wait(read(value)?),

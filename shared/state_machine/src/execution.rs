@@ -238,7 +238,7 @@ impl Execution {
             // The callback can arrive before the invocation has returned.
             (Phase::Begun { answer: Some(_), .. }, Some(_)) => Need::EndOfWait,
             (Phase::Begun { at, returned: true, .. }, Some(task)) => {
-                match at.saturating_add(i64::from(task.timeout(&self.data))) {
+                match at.saturating_add(i64::from(task.timeout_seconds)) {
                     until if until > step.now => Need::Moment(until),
                     _ => Need::EndOfWait,
                 }
@@ -248,7 +248,7 @@ impl Execution {
                 // `begin` has already checked that the template can be filled.
                 let parameters = task.parameters.fill(&self.data, &context).unwrap_or_default();
                 let resource = task.resource;
-                let seconds = task.timeout(&self.data);
+                let seconds = task.timeout_seconds;
                 match resource {
                     Resource::Run => started(parameters),
                     _ => Need::Task { resource, parameters, seconds },
@@ -528,11 +528,11 @@ mod tests {
         let step = Step { definition: &definition, now: 0, random: &Zeros, entered: &|_| {} };
         let run = json!({"mode": "apply"});
         let mut execution = Execution::new(&step, "r1", None, json!({"run": run}));
-        assert_eq!(execution.state, "RenderEarlierPlan");
+        assert_eq!(execution.state, "BeginJob");
         execution.begin(&step);
         // A result is recorded twice if the store's response is lost.
         for _ in 0..2 {
-            execution.record_task_result(&step, Ok(json!({"answer": "success", "run": run})));
+            execution.record_task_result(&step, Ok(json!({"answer": "validate", "run": run})));
             assert_eq!(execution.state, "Validate");
             assert_eq!(execution.standing, Phase::Due { at: 0 });
         }

@@ -325,6 +325,15 @@ pub(super) const COMMANDS: &[Command] = &[
         arguments: &[Candidates::None],
     },
     Command {
+        name: "restore-board",
+        prints: Prints::Messages,
+        does: "Restore a deployment's missing or damaged board",
+        usage: "[options] [FILE]",
+        about: "Replaces the record that orders a deployment's runs, if it is missing or damaged. FILE is an earlier version of that record. Without it, the board is rebuilt from the runs.\n\nOpen runs are superseded, every estate plans again, and its next plan with changes needs an approval. You need the action \"approve\" on every estate.",
+        flags: &[REMOTE],
+        arguments: &[Candidates::Files],
+    },
+    Command {
         name: "runs list",
         prints: Prints::Data,
         does: "List the runs of this estate",

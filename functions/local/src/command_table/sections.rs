@@ -29,7 +29,15 @@ const TASKS: [(&str, &str, &[&str]); 7] = [
     (
         "Move and repair records",
         "State",
-        &["migrate", "migrate-store", "adopt", "dismiss", "force-release", "contract"],
+        &[
+            "migrate",
+            "migrate-store",
+            "adopt",
+            "dismiss",
+            "force-release",
+            "contract",
+            "restore-board",
+        ],
     ),
     (
         "Write and understand a configuration",

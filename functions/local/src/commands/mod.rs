@@ -153,6 +153,7 @@ pub(crate) fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u
             ["rollback"] => remote::rollback(invocation, environment).await,
             ["status"] => remote::status(invocation, environment).await,
             ["retry"] => remote::retry(invocation, environment).await,
+            ["restore-board"] => remote::restore_board(invocation, environment).await,
             ["runs", "list"] => runs::list(invocation, environment).await,
             ["runs", "show"] => runs::show(invocation, environment).await,
             ["contract", "check"] => contract::check(invocation, environment).await,

@@ -11,7 +11,8 @@ use engine_model::environment::stop::Deadline;
 use providers::https::Https;
 use records::Key;
 use run_control::dispatch::{Dispatcher, Request, Response};
-use run_model::reference::{Answer, Invocation, Outcome};
+use run_control::jobs::JobAnswer;
+use run_model::reference::{Answer, Invocation};
 use run_model::runner::{Compute, Runner, StepAnswer};
 use run_step::environment::function::FunctionEnvironment;
 use run_step::environment::local::SecretFiles;
@@ -242,12 +243,6 @@ impl Steps {
         executions: &LocalExecutions,
         request: Request,
     ) -> Result<Response, StepError> {
-        let waiting = match &request {
-            Request::Report(report) if report.outcome == Outcome::Waiting => {
-                Some(report.run.clone())
-            }
-            _ => None,
-        };
         let hosts = &self.hosts(environment).await?;
         let repositories = &clones(environment, hosts);
         let sdk = &self.sdk(hosts).await;
@@ -257,7 +252,7 @@ impl Steps {
         for failure in failures {
             tracing::warn!("{failure}");
         }
-        if let Some(waiting) = waiting {
+        if let Response::Job(JobAnswer::AwaitsApproval { run: waiting }) = &response {
             let estate = waiting.estate.0.as_str();
             let run = waiting.run.as_str();
             let directory = self.directories.get(estate).map(|path| path.display());

@@ -15,6 +15,7 @@ mod log;
 mod look_ups;
 mod programs;
 mod released;
+mod restore_board;
 mod rollback;
 mod rollouts;
 mod schedules;

@@ -190,7 +190,7 @@ impl Rivals<'_> {
             CommitOrder::Earlier => format!("the earlier commit {commit}"),
             CommitOrder::Same => "another plan of that commit".to_owned(),
             CommitOrder::Unknown | CommitOrder::Sibling => {
-                // A deployment's plans never have an order, because its ledger knows that.
+                // A deployment's plans never have an order, because its board knows that.
                 if self.planned.consent != RollbackConsent::ByApproval {
                     note = ". The order of the two commits is unknown";
                 }

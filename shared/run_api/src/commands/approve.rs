@@ -5,6 +5,8 @@
 //! as one that is sent to the API.
 
 use super::{code, list};
+use crate::batch::{BATCH_SIZE, Batch};
+use crate::deciding::DecideOnPlan;
 use crate::error::ApiError;
 use crate::names::named;
 use crate::responses::Delivered;
@@ -17,7 +19,6 @@ use run_model::approvers::{Occasion, approver_with_login};
 use run_model::run::Run;
 use run_model::status::Status;
 use run_store::approval::{self, Decision};
-use serde_json::json;
 use std::collections::BTreeSet;
 use std::time::Duration;
 use vcs::webhook::CommandComment;
@@ -69,13 +70,11 @@ impl Api<'_> {
         // before it have applied.
         plans.sort_by_key(|plan| !plan.is_early);
         let (early, rest) = plans.split_at(plans.partition_point(|plan| plan.is_early));
-        // An approved early plan stays in the comment, so a repeated command approves it again.
-        // One at a time, those would use up each command's time before it reaches the others.
-        let early: Vec<_> =
-            early.iter().map(|plan| self.approve_presented(comment, plan, limit)).collect();
-        let mut outcomes: Vec<_> = iter(early).buffered(AT_ONCE).collect().await;
-        for plan in rest {
-            outcomes.push(self.approve_presented(comment, plan, limit).await);
+        let client =
+            self.client(format!("decisions {} {}", comment.repository, comment.pull_request));
+        let mut outcomes = Vec::new();
+        for plans in early.chunks(BATCH_SIZE).chain(rest.chunks(BATCH_SIZE)) {
+            outcomes.extend(self.approve_batch(Batch::new(&client), comment, plans, limit).await);
         }
         for (plan, outcome) in plans.into_iter().zip(outcomes) {
             unmatched.remove(&plan.estate);
@@ -158,8 +157,31 @@ impl Api<'_> {
         Ok(plans)
     }
 
+    async fn approve_batch(
+        &self,
+        batch: Batch<'_>,
+        comment: &CommandComment,
+        plans: &[PresentedPlan],
+        limit: TimeLimit<'_>,
+    ) -> Vec<Result<Outcome, ApiError>> {
+        // An approved early plan stays in the comment, so a repeated command approves it again.
+        // One at a time, those would use up each command's time before it reaches the others.
+        let at_once = if plans.iter().all(|plan| plan.is_early) { AT_ONCE } else { 1 };
+        let approvals: Vec<_> =
+            plans.iter().map(|plan| self.approve_presented(&batch, comment, plan, limit)).collect();
+        let mut outcomes: Vec<_> = iter(approvals).buffered(at_once).collect().await;
+        if let Err(error) = self.submit_batch(batch).await {
+            tracing::warn!(%error, "the board may lack a comment's approvals");
+            for outcome in outcomes.iter_mut().filter(|it| matches!(it, Ok(Outcome::Approved))) {
+                *outcome = Ok(Outcome::Refused(UNAVAILABLE));
+            }
+        }
+        outcomes
+    }
+
     async fn approve_presented(
         &self,
+        batch: &Batch<'_>,
         comment: &CommandComment,
         plan: &PresentedPlan,
         limit: TimeLimit<'_>,
@@ -184,16 +206,18 @@ impl Api<'_> {
         if self.has_passed_approval(&state, plan).await? {
             return Ok(Outcome::ApprovedBefore);
         }
-        if plan.is_early && self.approve_early_plan(&state, &approver, &plan.plan_digest).await? {
+        if plan.is_early
+            && self.approve_early_plan(batch, &state, &approver, &plan.plan_digest).await?
+        {
             return Ok(Outcome::Approved);
         }
-        let body = json!({"estate": plan.estate, "plan_digest": plan.plan_digest});
-        let request = ApiRequest {
-            body: body.to_string().into(),
-            principal: Some(approver),
-            ..ApiRequest::default()
+        let body = DecideOnPlan {
+            estate: plan.estate.clone(),
+            plan_digest: plan.plan_digest.clone(),
+            overrides: false,
         };
-        self.approve(&request, plan.run.as_str()).await?;
+        let request = ApiRequest { principal: Some(approver), ..ApiRequest::default() };
+        self.decide(batch, &request, plan.run.as_str(), &body, Decision::Approved).await?;
         Ok(Outcome::Approved)
     }
 

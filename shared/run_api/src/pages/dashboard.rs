@@ -11,9 +11,10 @@ use crate::{Api, ApiRequest, ApiResponse};
 use engine_model::environment::identifiers::RunId;
 use futures::future::try_join_all;
 use run_model::approvers::{Occasion, may_approve};
+use run_model::board::View;
 use run_model::reference::EstateReference;
 use run_store::drift::is_outside_change_since;
-use run_store::ledger::standing::LedgerView;
+use run_store::standing::ShownEstate;
 use run_store::states::RunStateError;
 use run_store::summary::overview::Overview;
 use run_store::summary::{ReadBudget, RunSummary};
@@ -27,7 +28,7 @@ const COMPARED: usize = 10;
 /// What the page's lists of runs are built from.
 struct Sources<'a> {
     overview: &'a Overview,
-    ledgers: BTreeMap<EstateReference, LedgerView>,
+    estates_shown: BTreeMap<EstateReference, ShownEstate>,
     /// See [`Api::outdated_runs`].
     outdated: BTreeSet<&'a RunId>,
     displaced: DisplacedRuns,
@@ -44,9 +45,15 @@ impl Api<'_> {
         self.states.verify_unfinished(&mut overview, &*self.environment.random).await?;
         let findings = self.states.findings_of_all(&estates, &budget).await?;
         let outdated = self.outdated_runs(&overview, &findings).await?;
-        let ledgers = self.states.ledger_views(&estates).await?;
-        let mut sources =
-            Sources { overview: &overview, ledgers, outdated, displaced: DisplacedRuns::new() };
+        let board = self.board().await?;
+        let estates_shown =
+            self.states.shown_estates(&self.deployment, &View::new(&board), &estates).await?;
+        let mut sources = Sources {
+            overview: &overview,
+            estates_shown,
+            outdated,
+            displaced: DisplacedRuns::new(),
+        };
         let mut dashboard = self.dashboard(request, &sources, findings);
         let mut site = self.site(request)?;
         site.loading = overview.loading;
@@ -107,10 +114,10 @@ impl Api<'_> {
             });
         }
         dashboard.rollouts = self.listed_rollouts(request, sources);
-        for (estate, ledger) in &sources.ledgers {
+        for (estate, shown) in &sources.estates_shown {
             let name = estate.0.to_string();
-            dashboard.applied.extend(ledger.standing.line().map(|line| (name.clone(), line)));
-            let hold = shown_hold(&self.deployment, estate, ledger);
+            dashboard.applied.extend(shown.standing.line().map(|line| (name.clone(), line)));
+            let hold = shown_hold(&self.deployment, estate, shown);
             dashboard.holds.extend(hold.map(|hold| (name, hold)));
         }
         dashboard
@@ -139,7 +146,7 @@ impl Api<'_> {
         run: &'r RunSummary,
     ) -> ListedRun<'r> {
         let is_undone =
-            sources.ledgers.get(estate).is_some_and(|ledger| ledger.standing.has_undone(run));
+            sources.estates_shown.get(estate).is_some_and(|shown| shown.standing.has_undone(run));
         let status = run.plain_status().rolled_back_if(is_undone);
         let row = RunRow {
             drifted_since_plan: sources.outdated.contains(&run.run),

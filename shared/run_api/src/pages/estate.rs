@@ -8,8 +8,8 @@ use crate::names::named;
 use crate::reading::LISTED;
 use crate::{Api, ApiRequest, ApiResponse};
 use run_control::order::Dependency;
+use run_model::board::View;
 use run_model::deployment::Action;
-use run_model::ledger::Ledger;
 use run_model::run::StoredRun;
 use run_store::inventory::Inventory;
 use run_store::summary::RunSummary;
@@ -34,7 +34,8 @@ impl Api<'_> {
         let summary = self.states.summary_with(&estate, &states).await?;
         site.live_version = Some(version_of(&summary));
 
-        let view = self.states.ledger_view(&estate).await?;
+        let board = self.board_or_empty().await?;
+        let view = self.states.shown_estate(&self.deployment, &View::new(&board), &estate).await?;
         let hold = shown_hold(&self.deployment, &estate, &view);
         let standing = view.standing;
         let row = |run: &RunSummary| {
@@ -57,16 +58,7 @@ impl Api<'_> {
                 None => Link::estate(&text, estate.0.as_str()),
             });
         }
-        // A damaged ledger must not take down the page.
-        let ledger = self
-            .states
-            .stored_ledger(&estate)
-            .await
-            .inspect_err(|error| tracing::warn!(%error, "cannot read the estate's ledger"))
-            .ok()
-            .flatten()
-            .unwrap_or_default();
-        let earlier = earlier_commits(&ledger, &states);
+        let earlier = earlier_commits(&view.earlier_commits, &states);
         // A user may settle doubts without the permission to list resources.
         let inventory = Inventory::read(&self.states, &estate).await?;
         let waiting = summary.unfinished.iter().filter(|run| self.awaits_decision(run));
@@ -91,8 +83,8 @@ impl Api<'_> {
 }
 
 /// The commits that the estate had before its applied one, newest first, each with a description.
-fn earlier_commits(ledger: &Ledger, runs: &[StoredRun]) -> Vec<(String, String)> {
-    let described = ledger.earlier_commits().take(LISTED).map(|sha| {
+fn earlier_commits(commits: &[String], runs: &[StoredRun]) -> Vec<(String, String)> {
+    let described = commits.iter().take(LISTED).map(|sha| {
         let title = runs
             .iter()
             .map(|run| run.unverified_request())

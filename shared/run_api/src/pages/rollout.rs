@@ -14,7 +14,7 @@ use run_model::deployment::Action;
 use run_model::explanation::obstacle;
 use run_model::plain_status::StatusLabel;
 use run_model::status::Status;
-use run_store::ledger::branch::Branch;
+use run_store::history::branch::Branch;
 use run_store::summary::RunSummary;
 use run_store::tally::Phase;
 use views::page::{Link, RolloutEstate, RolloutOffer, RolloutPage, RunActivity, RunPhase};
@@ -108,7 +108,7 @@ impl Api<'_> {
         Ok(version_of(&(
             &rollout.estates,
             &rollout.unaffected,
-            &rollout.rollbacks,
+            u64::from(rollout.board.clock()),
             rollout.pull_requests(),
             versions,
         )))
@@ -184,7 +184,7 @@ impl Api<'_> {
         // An author may reject a plan that they cannot approve.
         if run.status() == Status::WaitingForApproval
             && !run.is_stopped()
-            && self.permitted(request, Action::Approve, &run.estate).is_ok()
+            && self.decider(request, run).is_ok()
         {
             part.rejection = run.progress.plan.as_ref().map(|plan| field(&plan.plan_digest));
         }

@@ -6,6 +6,7 @@ use crate::error::ApiError;
 use crate::{Api, ApiRequest, ApiResponse, PAGE_ROOM, response_size};
 use run_control::notify::APPROVE;
 use run_control::run_output::{details, find_approval};
+use run_model::board::View;
 use run_model::deployment::Action;
 use run_model::headline::headline;
 use run_model::plain_status::StatusLabel;
@@ -13,6 +14,8 @@ use run_model::run::Run;
 use run_model::status::Status;
 use run_store::approval::Approval;
 use run_store::drift::DriftSincePlan;
+use run_store::standing::is_rolled_back;
+use run_store::summary::RunSummary;
 use run_store::tally::TallyId;
 use views::page::{Choices, Decision, Link, PageOptions, RunPage, Sends, run_file_page};
 use views::run_report::{Message, RunReport};
@@ -28,6 +31,7 @@ impl Api<'_> {
     pub(crate) async fn run_page(
         &self,
         request: &ApiRequest,
+        view: &View<'_>,
         state: &Run,
         drift: Option<&DriftSincePlan>,
     ) -> Result<ApiResponse, ApiError> {
@@ -41,7 +45,7 @@ impl Api<'_> {
         let stores = self.environment.stores(&state.estate.0).await?;
         let mut report =
             details(state, approval.as_ref(), &stores, request.address().as_deref()).await;
-        if self.states.is_rolled_back(state).await? {
+        if is_rolled_back(view.board(), &RunSummary::from_run(state), &state.estate) {
             let label = StatusLabel::RolledBack;
             report.status = label.text().to_owned();
             report.tone = label.tone();
@@ -53,7 +57,7 @@ impl Api<'_> {
                 next.sentence = "Infrastructure has drifted since this plan was made. Reject it and plan again.".to_owned();
             }
         }
-        let refusal = self.approval_refusal(request, state).await;
+        let refusal = self.approval_refusal(request, view, state).await;
         let refusal = if approval.is_none() { refusal } else { None };
         let choices = match (&refusal, &state.request.promotion) {
             (Some(_), _) => Choices::RejectOnly,
@@ -74,7 +78,7 @@ impl Api<'_> {
                 ApiResponse::page(200, page(options).into_bytes(), Sends::Nothing)
             }));
         }
-        let may_decide = self.permitted(request, Action::Approve, &state.estate).is_ok();
+        let may_decide = self.decider(request, state).is_ok();
         let decision =
             if may_decide { decision(state, approval.as_ref(), &report, choices) } else { None };
         let is_planning =
@@ -115,7 +119,10 @@ impl Api<'_> {
         let related = [
             (
                 "Waiting for",
-                progress.waiting_for.as_ref().map(|upstream| (&upstream.estate, &upstream.run)),
+                progress
+                    .waiting_for
+                    .as_ref()
+                    .and_then(|other| Some((&other.estate, other.run.as_ref()?))),
             ),
             (
                 "Blocked by",

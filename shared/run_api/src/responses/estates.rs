@@ -6,7 +6,7 @@ use run_control::order::Dependency;
 use run_model::hold_notice::HoldNotice;
 use run_store::inventory::{OutputSummary, ResourceSummary};
 use run_store::journal::JournalEntry;
-use run_store::ledger::standing::Standing;
+use run_store::standing::Standing;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use views::findings::{Acknowledgement, Finding};

@@ -29,6 +29,14 @@ pub use trial::{LambdaConcurrency, TrialQuotas};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+/// The board was restored.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct BoardRestored {
+    /// The estates that plan again now.
+    pub estates: BTreeSet<String>,
+}
 
 /// The request was refused, or could not be served.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]

@@ -17,7 +17,7 @@ use run_model::source::Commit;
 use run_model::status::Status;
 use run_model::trigger::DriftTrigger;
 use run_store::drift::DriftSincePlan;
-use run_store::ledger::standing::Standing;
+use run_store::standing::Standing;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use views::headline::Headline;
@@ -79,7 +79,7 @@ pub struct RunView {
     pub trigger: Option<DriftTrigger>,
     /// The run that has to end before this one plans.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub waiting_for: Option<OtherRun>,
+    pub waiting_for: Option<AwaitedRun>,
     /// Whether it still has steps to run before that wait, such as its early plan.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub preparing_to_wait: bool,
@@ -105,6 +105,14 @@ pub struct RunCause {
 pub struct OtherRun {
     pub estate: String,
     pub run: String,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct AwaitedRun {
+    pub estate: String,
+    /// That estate's open run, or else its last one. It is absent if the estate has had none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub run: Option<String>,
 }
 
 impl From<&UpstreamRun> for OtherRun {
@@ -170,8 +178,16 @@ impl<R: AnyRequest> From<&Run<R>> for RunView {
             rollback_of: request.rollback.clone(),
             rolled_back: false,
             trigger: request.kind().drift_trigger(),
-            waiting_for: waiting_for.map(OtherRun::from),
-            preparing_to_wait: waiting_for.is_some() && progress.task_token.is_none(),
+            waiting_for: waiting_for.map(|other| AwaitedRun {
+                estate: other.estate.0.to_string(),
+                run: other.run.as_ref().map(ToString::to_string),
+            }),
+            preparing_to_wait: waiting_for.is_some()
+                && if request.kind().is_preview() {
+                    progress.task_token.is_none()
+                } else {
+                    progress.plans_early
+                },
             blocked_by: progress.blocked_by.clone(),
             promotion: request.promotion.clone(),
             stopped_by: request.stopped_by.as_ref().map(ToString::to_string),

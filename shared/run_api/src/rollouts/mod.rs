@@ -6,11 +6,13 @@ mod rejecting;
 mod view;
 
 use crate::error::ApiError;
+use crate::placing::{occasion, place};
 use crate::{Api, ApiRequest};
 use engine_model::environment::identifiers::{Principal, RunId};
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_control::order::Graph;
 use run_model::approvers::Occasion;
+use run_model::board::{Board, View};
 use run_model::deployment::Deployment;
 use run_model::explanation::{awaited, plain_status};
 use run_model::plain_status::PlainStatus;
@@ -21,7 +23,7 @@ use run_model::source::{Commit, RevisionName};
 use run_model::status::Status;
 use run_store::approval;
 use run_store::early_plan::{EarlyApproval, EarlyPlan, unreached_stage};
-use run_store::ledger::standing::Standing;
+use run_store::standing::is_rolled_back;
 use run_store::states::RunStateError;
 use run_store::summary::{RolloutName, RunSummary};
 use run_store::tally::{Phase, Tally, TallyId};
@@ -40,8 +42,7 @@ pub(crate) struct Rollout {
     pub(crate) unaffected: Vec<String>,
     /// The number of other estates that the commit affects.
     pub(crate) hidden: usize,
-    /// The standings of those estates that have succeeded, and have rolled back any commit.
-    pub(crate) rollbacks: BTreeMap<EstateReference, Standing>,
+    pub(crate) board: Board,
 }
 
 /// An estate's part in a rollout.
@@ -88,7 +89,8 @@ impl Api<'_> {
         let (commit, tally) = self.find_tally(&sha, &readable).await?.ok_or_else(unknown)?;
         let mut estates = Vec::new();
         let mut unaffected = Vec::new();
-        let graph = Graph::read(&self.states, &self.deployment).await?;
+        let board = self.board_or_empty().await?;
+        let graph = Graph::from_board(&board, &self.deployment);
         for estate in in_turn(&graph, &self.deployment, &readable) {
             match tally.estates.get(estate.0.as_str()) {
                 Some((_, Phase::Untouched)) => unaffected.push(estate.into()),
@@ -98,20 +100,7 @@ impl Api<'_> {
         }
         let affected = tally.estates.values().filter(|(_, phase)| *phase != Phase::Untouched);
         let hidden = if is_filtered { 0 } else { affected.count() - estates.len() };
-        let succeeded: Vec<_> = estates
-            .iter()
-            .filter(|(.., phase)| *phase == Phase::Succeeded)
-            .map(|(estate, ..)| estate.clone())
-            .collect();
-        let mut rollbacks = BTreeMap::new();
-        if !succeeded.is_empty() {
-            for (estate, ledger) in self.states.ledger_views(&succeeded).await? {
-                if !ledger.standing.rolled_back_commits.is_empty() {
-                    rollbacks.insert(estate, ledger.standing);
-                }
-            }
-        }
-        Ok(Rollout { commit, tally, estates, unaffected, hidden, rollbacks })
+        Ok(Rollout { commit, tally, estates, unaffected, hidden, board })
     }
 
     async fn find_tally(
@@ -145,10 +134,11 @@ impl Api<'_> {
         request: &ApiRequest,
         rollout: &Rollout,
     ) -> Result<Vec<Member>, ApiError> {
+        let view = &View::new(&rollout.board);
         let reads: Vec<_> = rollout
             .estates
             .iter()
-            .map(|(estate, run, _)| self.member(request, rollout, estate, run.as_ref()))
+            .map(|(estate, run, _)| self.member(request, view, estate, run.as_ref()))
             .collect();
         iter(reads).buffered(AT_ONCE).try_collect().await
     }
@@ -156,7 +146,7 @@ impl Api<'_> {
     async fn member(
         &self,
         request: &ApiRequest,
-        rollout: &Rollout,
+        view: &View<'_>,
         estate: &EstateReference,
         run: Option<&RunId>,
     ) -> Result<Member, ApiError> {
@@ -168,13 +158,12 @@ impl Api<'_> {
             offer: Offer::Nothing,
         };
         if let Some(state) = self.stored_state(estate, run).await? {
-            let run = self.states.with_rendering(state).await?;
+            let mut run = self.states.with_rendering(state).await?;
+            place(view, &self.deployment, &mut run);
             member.early = self.early(&run).await?;
-            member.offer = self.offer(request, &run, &member.early).await?;
-            member.is_rolled_back = rollout
-                .rollbacks
-                .get(estate)
-                .is_some_and(|rollback| rollback.has_undone(&RunSummary::from_run(&run)));
+            member.offer = self.offer(request, view, &run, &member.early).await?;
+            member.is_rolled_back =
+                is_rolled_back(view.board(), &RunSummary::from_run(&run), estate);
             member.run = Some(run);
         }
         Ok(member)
@@ -211,6 +200,7 @@ impl Api<'_> {
     async fn offer(
         &self,
         request: &ApiRequest,
+        view: &View<'_>,
         run: &Run,
         early: &Early,
     ) -> Result<Offer, ApiError> {
@@ -224,11 +214,17 @@ impl Api<'_> {
         let Some(digest) = digest.cloned() else { return Ok(Offer::Nothing) };
         let principal = request.principal.as_ref().ok_or(ApiError::Nobody)?;
         let checked = if is_waiting {
-            let checked =
-                approval::check(&self.states, &self.deployment, run, principal, Occasion::Waiting);
+            let checked = approval::check(
+                &self.states,
+                &self.deployment,
+                view,
+                run,
+                principal,
+                occasion(run),
+            );
             checked.await.map(drop).map_err(ApiError::from)
         } else {
-            self.check_early_approver(run, principal).await
+            self.check_early_approver(view, run, principal).await
         };
         match checked {
             Ok(()) => Ok(Offer::Approve { digest, needs_override: needs_override(run) }),
@@ -238,8 +234,14 @@ impl Api<'_> {
     }
 
     /// Checks that the principal may approve, and that the run's stage may already be approved.
-    async fn check_early_approver(&self, run: &Run, principal: &Principal) -> Result<(), ApiError> {
-        approval::check(&self.states, &self.deployment, run, principal, Occasion::Early).await?;
+    async fn check_early_approver(
+        &self,
+        view: &View<'_>,
+        run: &Run,
+        principal: &Principal,
+    ) -> Result<(), ApiError> {
+        approval::check(&self.states, &self.deployment, view, run, principal, Occasion::Early)
+            .await?;
         if let Some(stage) = unreached_stage(&self.deployment, run) {
             return Err(ApiError::StageNotReached { stage: stage.to_owned() });
         }

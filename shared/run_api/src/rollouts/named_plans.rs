@@ -6,6 +6,7 @@ use crate::names::named;
 use crate::responses::RefusedPlan;
 use crate::{Api, ApiRequest, ApiResponse};
 use engine_model::environment::identifiers::RunId;
+use run_model::approvers::{Occasion, is_approver};
 use run_model::deployment::Action;
 use run_model::run::Run;
 use run_model::source::Commit;
@@ -78,7 +79,10 @@ impl Api<'_> {
     ) -> Result<Run, ApiError> {
         let estate = named(&plan.estate)?;
         let id = RunId::from_stored(&*plan.run);
-        self.permitted(request, Action::Approve, &estate)?;
+        let principal = request.principal.as_ref().ok_or(ApiError::Nobody)?;
+        if !is_approver(&self.deployment, &estate.0, principal, Occasion::Held) {
+            self.permitted(request, Action::Approve, &estate)?;
+        }
         let run = self.states.read_with_rendering(&estate, &id).await?;
         let commit = run
             .commit()

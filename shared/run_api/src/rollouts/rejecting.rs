@@ -2,6 +2,7 @@
 
 use super::AT_ONCE;
 use super::named_plans::NamedPlan;
+use crate::batch::{BATCH_SIZE, Batch};
 use crate::error::ApiError;
 use crate::responses::{RejectedPlan, RolloutRejected};
 use crate::time_limit::TimeLimit;
@@ -17,9 +18,16 @@ impl Api<'_> {
     ) -> Result<ApiResponse, ApiError> {
         let plans = NamedPlan::all(request, &["reject"])?;
         let limit = TimeLimit::start(self.states.clock());
-        let rejections: Vec<_> =
-            plans.iter().map(|plan| self.reject_member(request, sha, plan, limit)).collect();
-        let results: Vec<_> = iter(rejections).buffered(AT_ONCE).collect().await;
+        let client = self.client(format!("decisions {sha}"));
+        let mut results = Vec::new();
+        for plans in plans.chunks(BATCH_SIZE) {
+            let batch = Batch::new(&client);
+            let reject = |plan| self.reject_member(&batch, request, sha, plan, limit);
+            let rejections: Vec<_> = plans.iter().map(reject).collect();
+            let mut rejected: Vec<_> = iter(rejections).buffered(AT_ONCE).collect().await;
+            self.submit_batch_in_time(batch, &mut rejected).await?;
+            results.extend(rejected);
+        }
         let mut body = RolloutRejected::default();
         for (NamedPlan { estate, run, .. }, result) in plans.into_iter().zip(results) {
             match result {
@@ -41,6 +49,7 @@ impl Api<'_> {
 
     async fn reject_member(
         &self,
+        batch: &Batch<'_>,
         request: &ApiRequest,
         sha: &str,
         plan: &NamedPlan,
@@ -48,6 +57,6 @@ impl Api<'_> {
     ) -> Result<(), ApiError> {
         limit.check()?;
         self.run_of_plan(request, sha, plan).await?;
-        self.decline_plan(request, &plan.run, &plan.single()).await.map(drop)
+        self.decide(batch, request, &plan.run, &plan.single(), Decision::Declined).await.map(drop)
     }
 }

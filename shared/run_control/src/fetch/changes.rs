@@ -3,16 +3,18 @@
 use super::declared::Declarations;
 use super::{cache, download};
 use crate::order::previews::ProposedOrder;
+use run_model::board::Concern;
 use run_model::changed_paths::ChangedPaths;
 use run_model::deployment::{DeployedEstate, Deployment};
 use run_model::host_error::{HostError, RepositoryError};
 use run_model::kind::RunKind;
-use run_model::ledger::Impact;
 use run_model::reference::Mode;
 use run_model::source::Commit;
 use run_step::error::StepError;
 use run_step::logging::loggable;
 use run_step::step::Step;
+use run_store::board::BoardStore;
+use run_store::states::RunStateError;
 use std::sync::Arc;
 use vcs::range::CommitRange;
 use vcs::repository::{self, RefKind, Repository};
@@ -90,15 +92,18 @@ pub(super) async fn is_unrelated_proposal(
     let Some(files) = proposed_files(step, repository, commit).await? else { return Ok(false) };
     let states = &step.states;
     let estate = &step.run.estate;
-    let ledger = states.stored_ledger(estate).await?.unwrap_or_default();
-    let impact = ledger.impact(&history.settings.paths, &files);
-    if impact == Impact::Unknown && !ledger.has_had_run() {
+    let (board, record) =
+        futures::join!(BoardStore::new(states).read_or_empty(), states.estate_record(estate));
+    let record = record?;
+    let known = record.knowledge(&board.map_err(RunStateError::from)?, estate);
+    let concern = record.concern(&history.settings.paths, &files, known);
+    if concern == Concern::Possible && !record.has_had_run() {
         if states.previews(estate).await?.show_unaffected(Mode::Plan, &files) {
             return Ok(true);
         }
         states.change_previews(estate, |previews| previews.expect(&commit.sha, &files)).await?;
     }
-    Ok(impact == Impact::Unaffected)
+    Ok(concern == Concern::Unrelated)
 }
 
 /// Whether the run previews a pull request or a merge group.

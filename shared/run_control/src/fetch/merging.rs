@@ -13,14 +13,16 @@ use super::{cache, download, three_way};
 use crate::examining::Examiner;
 use crate::notify::review_rules;
 use modules::bundle::BundleFiles;
-use run_model::ledger::Event;
+use run_model::board::{Concern, View};
 use run_model::origin::Origin;
 use run_model::preview_basis::{NotMerged, PreviewBasis};
 use run_model::source::Commit;
 use run_model::used_paths::Links;
 use run_step::error::StepError;
 use run_step::step::Step;
-use run_store::ledger::branch::{Branch, follower};
+use run_store::board::BoardStore;
+use run_store::history::branch::{Branch, follower};
+use run_store::states::RunStateError;
 use std::time::Duration;
 use vcs::range::{CommitOrder, CommitRange};
 use vcs::repository::{RefKind, Repository, TestMerge};
@@ -135,22 +137,26 @@ async fn review_would_cover_more(history: &History<'_>, base: &str) -> Result<bo
     if !review_rules::is_enabled(&history.deployment, &run.estate.0) {
         return Ok(false);
     }
-    let ledger = states.stored_ledger(&run.estate).await?;
-    let Some(mut ledger) = ledger.filter(|ledger| ledger.applied().is_some()) else {
+    let board = BoardStore::new(states).read_or_empty().await.map_err(RunStateError::from)?;
+    let view = View::new(&board);
+    let estate = &run.estate;
+    let branch = &Branch::from_commit(history.commit);
+    let is_applied = view.estate(estate).is_some_and(|facts| facts.applied.is_some());
+    let head = board.head(&branch.on_board());
+    let Some(head) = head.filter(|_| is_applied && view.lacked(estate).is_empty()) else {
         return Ok(true);
     };
-    let branch = &Branch::from_commit(history.commit);
-    let examiner = Examiner { states, repository: history.repository, branch };
-    let mut log = match states.branch_log(branch).await? {
-        Some(log) if log.head() == base => log,
-        _ => Box::pin(examiner.update(None)).await?,
-    };
-    if let Some(position) = ledger.position().filter(|position| log.since(position).is_none()) {
-        log = Box::pin(examiner.extend(&log, position, |_| false)).await?;
+    if head.commit == base {
+        return Ok(false);
     }
-    let estate = follower(&history.deployment, &run.estate);
-    ledger.handle(&Event::BranchMoved { estate, log: &log });
-    Ok(ledger.behind() > 0)
+    // The board has yet to hear of the last pushes.
+    let examiner = Examiner { states, repository: history.repository, branch };
+    let log = Box::pin(examiner.update(None)).await?;
+    let record = states.estate_record(estate).await?;
+    let follower = follower(&history.deployment, estate);
+    let known = record.knowledge(&board, estate);
+    let moves = log.since(&head.commit);
+    Ok(moves.is_none_or(|moves| record.concern_of(follower, moves, known) != Concern::Unrelated))
 }
 
 /// Like [`merge`], but asks the host once for the runs of all estates.

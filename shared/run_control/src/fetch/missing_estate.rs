@@ -3,7 +3,6 @@
 use language::Dialect;
 use language::diagnostics::Diagnostic;
 use modules::bundle::BundleFiles;
-use run_model::ledger::{self, Ledger};
 use run_model::reference::Answer;
 use run_model::run::lifecycle::Event;
 use run_step::environment::function::OpenBundle;
@@ -24,27 +23,6 @@ pub(super) async fn leave_to_worker(step: &mut Step<'_>) -> Result<Answer, StepE
     step.run.bundle = Some(reference.clone());
     step.advance(StepOutput::default(), Event::Fetched(reference)).await?;
     Ok(Answer::Success { run: step.run.clone() })
-}
-
-/// Makes a first run due for each estate of an earlier stage that the commit lacks. Only that run
-/// can show that the estate is not enabled, and no push may have started one.
-pub(super) async fn record_earlier_stages(
-    step: &Step<'_>,
-    bundle: &OpenBundle,
-) -> Result<(), StepError> {
-    let Step { states, state: run, .. } = step;
-    let goes_forward = run.kind().plans_and_applies() && run.request.rollback.is_none();
-    if !goes_forward {
-        return Ok(());
-    }
-    let Some(commit) = run.commit() else { return Ok(()) };
-    let mut earlier = step.environment.deployment().await?.earlier_estates(&run.estate);
-    earlier.retain(|estate| !bundle.estates.contains_key(estate.0.as_str()));
-    for estate in earlier {
-        let note = |ledger: &mut Ledger| ledger.handle(&ledger::Event::FoundUndeclared);
-        states.change_ledger_of(&estate, Some(&commit.branch), note).await?;
-    }
-    Ok(())
 }
 
 /// The error for an estate whose configuration was deleted. If another file has kept its directory,

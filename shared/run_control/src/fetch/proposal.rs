@@ -9,8 +9,9 @@ use super::declared::Declarations;
 use super::{definition_files, merging};
 use engine_model::source::Source;
 use modules::bundle::BundleFiles;
+use run_model::board::Concern;
 use run_model::changed_paths::ChangedPaths;
-use run_model::ledger::Impact;
+use run_model::estate_record::Knowledge;
 use run_model::settings_change::SettingsChange;
 use run_model::source::Commit;
 use run_model::used_paths::Links;
@@ -173,8 +174,8 @@ impl Proposal<'_> {
         }
         let changed_paths = self.changed(step).await?;
         let changed = changed_paths.without(&ChangedPaths::from_iter([project_settings::FILE]));
-        let ledger = step.states.stored_ledger(&step.run.estate).await?.unwrap_or_default();
-        if ledger.impact(paths, &changed) == Impact::Affected {
+        let record = step.states.estate_record(&step.run.estate).await?;
+        if record.concern(paths, &changed, Knowledge::Partial) == Concern::Known {
             return Ok(None);
         }
         if changed_paths.lists(project_settings::FILE) {
@@ -186,12 +187,12 @@ impl Proposal<'_> {
             // The settings of another estate can break this one, which may read its outputs.
             let changes_others = branch.estates.keys().any(|name| settings.affects(name));
             if settings.affects(step.run.estate.0.as_str())
-                || (changes_others && !ledger.is_broken())
+                || (changes_others && !record.is_broken())
             {
                 return Ok(None);
             }
         }
-        record_unrelated(step, ledger.is_broken().then(|| changed.clone())).await?;
+        record_unrelated(step, record.is_broken().then(|| changed.clone())).await?;
         Ok(Some(changed))
     }
 }

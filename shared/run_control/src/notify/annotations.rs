@@ -3,6 +3,7 @@
 
 use engine_model::verdict::RejectCode;
 use run_model::advice::audience;
+use run_model::board::Kind;
 use run_model::counts::PlanCounts;
 use run_model::explanation::obstacle;
 use run_model::hold_notice::HoldNotice;
@@ -29,7 +30,7 @@ pub(crate) fn preface(state: &Run) -> String {
 /// The lines after the output of a run's steps.
 pub(crate) fn postscript(state: &Run, api: Option<&str>) -> String {
     let obstacle = remedy::with(audience(state, api), || obstacle(state));
-    let lines = warnings(state, api).chain(obstacle).chain(overtaking(state));
+    let lines = warnings(state, api).chain(obstacle);
     let basis = if state.status().is_final() { preview_basis(state) } else { None };
     paragraph(lines.chain(basis).chain(replanning(state).map(str::to_owned)))
 }
@@ -67,7 +68,6 @@ pub(crate) fn annotate(report: &mut RunReport, state: &Run, api: Option<&str>) {
     for text in preview_basis(state).into_iter().chain(obstacle) {
         report.messages.push(Message { error: state.progress.blocked_by.is_some(), text });
     }
-    report.messages.extend(overtaking(state).map(|text| Message { error: true, text }));
     report.messages.sort_by_key(|message| !message.error);
     if let Some((next, replanning)) = report.next.as_mut().zip(replanning(state)) {
         next.sentence = format!("The plan is no longer valid. Nothing was changed. {replanning}");
@@ -125,17 +125,7 @@ fn hold_warning(state: &Run) -> Option<String> {
         };
         return Some(format!("Warning: the estate is on hold: {cause}. {advice}"));
     }
-    let mut warnings = Vec::new();
-    if !origin.hold.is_empty() {
-        // A run of the branch would undo the rollback, and not continue this plan.
-        let is_behind = origin.rollback.is_some() || origin.wants_applied_commit;
-        let branch = if is_behind { None } else { origin.source.branch() };
-        warnings.push(origin.hold.warning(branch));
-    }
-    if !origin.overruled_hold.is_empty() {
-        warnings.push(origin.overruled_hold.reminder());
-    }
-    (state.progress.plan.is_some() && !warnings.is_empty()).then(|| warnings.join("\n"))
+    (state.progress.plan.is_some() && !origin.hold.is_empty()).then(|| origin.hold.warning())
 }
 
 fn stage_warning(state: &Run) -> Option<String> {
@@ -183,24 +173,12 @@ fn options(state: &Run) -> Option<String> {
     (!state.request.options.is_empty()).then(|| state.shown_options().arguments().join(" "))
 }
 
-fn overtaking(state: &Run) -> Option<String> {
-    if !state.was_overtaken() {
-        return None;
-    }
-    Some(
-        "Nothing in this plan is left to apply. But another run changed the estate after the plan \
-         was made, so the estate may not match this commit. If no new run of the branch has \
-         started, submit the commit that you want, without -replace."
-            .to_owned(),
-    )
-}
-
 fn replanning(state: &Run) -> Option<&'static str> {
     let is_stale = state.status() == Status::Rejected
         && state.progress.code.as_deref() == Some(RejectCode::Stale.as_str());
     let is_repetition =
         state.request.cause.as_ref().is_some_and(|cause| cause.reason == Reason::Stale);
-    (is_stale && !is_repetition)
+    (is_stale && !is_repetition && state.request.board_kind() == Kind::Full)
         .then_some("A new run plans again automatically, unless the estate has a newer run.")
 }
 

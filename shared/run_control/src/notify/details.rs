@@ -173,8 +173,6 @@ fn next(
                             no new one starts.";
             Some(next_step(sentence, Vec::new()))
         }
-        // Its error has the advice. The same options would replace a resource again.
-        Status::Failed if state.was_overtaken() => None,
         Status::Failed if state.request.stopped_by.is_some() => {
             let sentence = "The apply was stopped, and its finished changes are recorded. A retry \
                             plans what remains.";
@@ -206,7 +204,7 @@ fn next_decision(state: &Run, approval: Option<&Approval>, remote: &str) -> Opti
         format!("{COMMAND} -estate={estate} {verb} -remote={remote} -digest={digest} {run}")
     };
     // A run can still be waiting although its plan was approved or declined, if the request that
-    // recorded the decision was interrupted before it woke the run. Repeating the command wakes it.
+    // recorded the decision was interrupted before it told the board. Repeating the command does.
     if let Some(approval) = approval {
         let (done, verb) = match approval.decision {
             Decision::Approved => ("approved", "approve"),
@@ -233,11 +231,7 @@ fn plan_again(state: &Run, remote: &str, sentence: &str) -> Option<NextStep> {
     let estate = shell_word(state.estate.0.as_str());
     let arguments = advice::repeat_arguments(state);
     let submit = format!("{COMMAND} -estate={estate} submit -remote={remote} {arguments}");
-    let label = if advice::repeats_with_apply(state) {
-        "Plan and apply this commit"
-    } else {
-        "Plan this commit again"
-    };
+    let label = "Plan and apply this commit";
     Some(next_step(sentence, vec![(label, submit)]))
 }
 

@@ -1,22 +1,17 @@
-//! The dependencies between a deployment's estates, in one document. Only runs of an estate's
-//! branch change it.
+//! The dependencies between a deployment's estates, as the board or a pull request has them.
 
 use project_settings::EstateTable;
+use run_model::board::Board;
 use run_model::deployment::Deployment;
 use run_model::reference::EstateReference;
 use run_model::source::Commit;
-use run_store::document::Document;
-use run_store::keys;
+use run_store::board::BoardStore;
 use run_store::states::{RunStateError, RunStates};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// The graph is rewritten after this many seconds even if it has not changed, because objects in
-/// the store of runs expire.
-const REFRESH: i64 = 7 * 24 * 60 * 60;
-
-/// The time of a declaration in a pull request, which overrides that of the branch.
+/// Marks a declaration in a pull request, which overrides that of the branch.
 const PROPOSED: i64 = i64::MAX;
 
 type Estates = BTreeSet<EstateReference>;
@@ -24,7 +19,6 @@ type Estates = BTreeSet<EstateReference>;
 /// The upstream estates of every estate that has some.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Graph {
-    written: i64,
     estates: BTreeMap<EstateReference, Upstream>,
 }
 
@@ -33,8 +27,7 @@ pub struct Graph {
 struct Upstream {
     /// The upstream estates that `depends_on` declares.
     declared: Estates,
-    /// When the run that last changed `declared` was requested. Runs can be fetched out of order,
-    /// and an older one must not overwrite it.
+    /// [`PROPOSED`] or zero.
     declared_at: i64,
     /// The upstream estates whose remote state this estate's plans have read.
     read: Estates,
@@ -60,14 +53,6 @@ pub struct Dependency {
     pub read: bool,
 }
 
-/// Whether the dependencies that a commit does not declare are dropped or kept.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum OtherDeclarations {
-    Dropped,
-    /// For a rollback, which has yet to undo what they order.
-    Kept,
-}
-
 impl Upstream {
     fn all(&self) -> impl Iterator<Item = &EstateReference> {
         self.declared.union(&self.read)
@@ -85,44 +70,23 @@ impl Upstream {
     }
 }
 
-impl Document for Graph {}
-
 impl Graph {
-    /// Reads the graph with one request, without the estates that the deployment no longer has.
-    pub async fn read(states: &RunStates, deployment: &Deployment) -> Result<Graph, RunStateError> {
-        let graph: Option<Graph> = states.document(&keys::dependency_graph()?).await?;
-        Ok(graph.unwrap_or_default().within(deployment))
-    }
-
-    /// Changes the set of estates that an estate's plans have read.
-    pub(super) async fn change_read(
-        states: &RunStates,
-        deployment: &Deployment,
-        estate: &EstateReference,
-        change: impl Fn(&mut Estates) + Send + Sync,
-    ) -> Result<Graph, RunStateError> {
-        let changed = Graph::change(states, |graph| {
-            change(&mut graph.estates.entry(estate.clone()).or_default().read);
-        });
-        Ok(changed.await?.within(deployment))
-    }
-
-    async fn change(
-        states: &RunStates,
-        change: impl Fn(&mut Graph) + Send + Sync,
-    ) -> Result<Graph, RunStateError> {
-        let key = keys::dependency_graph()?;
-        let now = states.clock().seconds();
-        let changed = states.change_document(&key, |stored: &mut Option<Graph>| {
-            let mut graph = stored.take().unwrap_or_default();
-            change(&mut graph);
-            graph.estates.retain(|_, upstream| *upstream != Upstream::default());
-            if !graph.estates.is_empty() && now - graph.written > REFRESH {
-                graph.written = now;
+    /// It lacks the estates that the deployment no longer has.
+    pub fn from_board(board: &Board, deployment: &Deployment) -> Graph {
+        let mut graph = Graph::default();
+        for (name, declared, read) in board.dependencies() {
+            if !declared.is_empty() || !read.is_empty() {
+                let entry =
+                    Upstream { declared: declared.clone(), declared_at: 0, read: read.clone() };
+                graph.estates.insert(name.clone(), entry);
             }
-            *stored = (graph != Graph::default()).then_some(graph);
-        });
-        Ok(changed.await?.unwrap_or_default())
+        }
+        graph.within(deployment)
+    }
+
+    /// Like [`Graph::from_board`], with one request.
+    pub async fn read(states: &RunStates, deployment: &Deployment) -> Result<Graph, RunStateError> {
+        Ok(Graph::from_board(&BoardStore::new(states).read_or_empty().await?, deployment))
     }
 
     fn within(mut self, deployment: &Deployment) -> Graph {
@@ -135,49 +99,24 @@ impl Graph {
         self
     }
 
-    /// Updates the graph with the `depends_on` settings in a commit's `plumb.toml` (`tables`), for
-    /// the estates that are deployed from the commit's branch. Settings that came from a run
-    /// requested later than `requested` are kept.
-    fn declare(
-        &mut self,
-        deployment: &Deployment,
-        commit: &Commit,
-        tables: &BTreeMap<String, EstateTable>,
-        requested: i64,
-        others: OtherDeclarations,
-    ) {
-        let parse_name = |name: &str| EstateReference::try_from(name.to_owned()).ok();
-        for (name, _) in deployment.following(&commit.repository, &commit.branch) {
-            let Some((estate, table)) = parse_name(name).zip(tables.get(name)) else { continue };
-            let mut declared: Estates = table
-                .depends_on
-                .iter()
-                .filter(|name| deployment.estates.contains_key(*name))
-                .filter_map(|name| parse_name(name))
-                .collect();
-            let upstream = self.estates.entry(estate).or_default();
-            if others == OtherDeclarations::Kept {
-                declared.extend(upstream.declared.iter().cloned());
-            }
-            if upstream.declared != declared && upstream.declared_at <= requested {
-                upstream.declared = declared;
-                upstream.declared_at = requested;
-            }
-        }
-    }
-
-    /// Like [`Graph::declare`], for a pull request. Returns only the declarations that it changes.
+    /// Takes over a pull request's `depends_on` settings. Returns only those that it changes.
     pub(super) fn propose(
         &mut self,
         deployment: &Deployment,
         commit: &Commit,
         tables: &BTreeMap<String, EstateTable>,
     ) -> Graph {
-        self.declare(deployment, commit, tables, PROPOSED, OtherDeclarations::Dropped);
+        for (estate, declared) in declarations(deployment, commit, tables) {
+            let upstream = self.estates.entry(estate).or_default();
+            if upstream.declared != declared {
+                upstream.declared = declared;
+                upstream.declared_at = PROPOSED;
+            }
+        }
         let changed = self.estates.iter().filter(|(_, entry)| entry.declared_at == PROPOSED).map(
             |(estate, entry)| (estate.clone(), Upstream { read: Estates::new(), ..entry.clone() }),
         );
-        Graph { written: 0, estates: changed.collect() }
+        Graph { estates: changed.collect() }
     }
 
     /// Adds the reads of a pull request, and takes over its declarations.
@@ -219,39 +158,6 @@ impl Graph {
             .into_iter()
             .cloned()
             .collect()
-    }
-
-    /// The estates that depend on any of these, directly or not.
-    pub(super) fn downstream_of_any<'e>(
-        &self,
-        estates: impl Iterator<Item = &'e EstateReference>,
-    ) -> Estates {
-        self.reachable_from_any(estates, Direction::Down)
-    }
-
-    fn reachable_from_any<'e>(
-        &self,
-        estates: impl Iterator<Item = &'e EstateReference>,
-        direction: Direction,
-    ) -> Estates {
-        let edges = self.edges(Upstream::all, direction);
-        let next = |estate: &EstateReference| edges.get(estate).into_iter().flatten().copied();
-        let mut open: Vec<_> = estates.flat_map(next).collect();
-        let mut reached = Estates::new();
-        while let Some(estate) = open.pop() {
-            if reached.insert(estate.clone()) {
-                open.extend(next(estate));
-            }
-        }
-        reached
-    }
-
-    /// The estates that any of these depend on, directly or not.
-    pub(super) fn upstream_of_any<'e>(
-        &self,
-        estates: impl Iterator<Item = &'e EstateReference>,
-    ) -> Estates {
-        self.reachable_from_any(estates, Direction::Up)
     }
 
     /// Sorts estates so that each comes after those that it depends on. In a cycle, the dependency
@@ -347,16 +253,19 @@ fn reachable<'g>(from: &EstateReference, edges: &Edges<'g>) -> Vec<&'g EstateRef
     reached
 }
 
-/// Stores the `depends_on` settings of a commit's `plumb.toml` in the dependency graph. Call it
-/// only for a commit that is on the estates' branch, never for a pull request.
-pub(crate) async fn record_declared(
-    states: &RunStates,
+/// The `depends_on` settings in a commit's `plumb.toml`, for the estates that follow its branch.
+pub(crate) fn declarations(
     deployment: &Deployment,
     commit: &Commit,
     tables: &BTreeMap<String, EstateTable>,
-    requested: i64,
-    others: OtherDeclarations,
-) -> Result<(), RunStateError> {
-    let declare = |graph: &mut Graph| graph.declare(deployment, commit, tables, requested, others);
-    Graph::change(states, declare).await.map(drop)
+) -> BTreeMap<EstateReference, Estates> {
+    let parse_name = |name: &str| EstateReference::try_from(name.to_owned()).ok();
+    let mut declarations = BTreeMap::new();
+    for (name, _) in deployment.following(&commit.repository, &commit.branch) {
+        let Some((estate, table)) = parse_name(name).zip(tables.get(name)) else { continue };
+        let deployed =
+            table.depends_on.iter().filter(|name| deployment.estates.contains_key(*name));
+        declarations.insert(estate, deployed.filter_map(|name| parse_name(name)).collect());
+    }
+    declarations
 }

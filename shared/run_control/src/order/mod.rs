@@ -1,47 +1,38 @@
-//! Runs estates in the order of their dependencies, and starts the runs that follow from another
-//! run.
+//! Connects runs to the [board](run_model::board), which decides their order. The [`previews`] of a
+//! pull request are not on it, and are ordered here.
 //!
-//! The [`graph`] and the stages say which estates come [before](relations) which. The [`gate`] lets
-//! a run plan, wait or end as blocked, by what their ledgers say, and [`objections`] hold its plan.
-//! When a run ends, its [`follow_up`] writes to the ledgers of the later estates, and starts the
-//! runs that they are [`owed`]. The [`previews`] of a pull request are ordered too.
-//!
-//! The `report` function does all this, because it runs no providers. Every action can be repeated
-//! or interrupted.
+//! Every action can be repeated or interrupted.
 
-mod catch_up;
-pub(crate) mod downstream;
-mod earlier;
-mod estate_record;
-mod follow_up;
-mod following;
-mod gate;
+pub(crate) mod admitting;
+mod check;
+pub(crate) mod client;
+mod conversion;
+pub(crate) mod describing;
 mod graph;
-pub mod objections;
-pub(crate) mod overtaken;
-mod owed;
-mod own_applies;
+mod new_runs;
 mod plan_command;
 pub(crate) mod previews;
-mod relations;
+mod pushes;
 mod repair;
+mod restoring;
+mod settings;
 mod starting;
-mod upkeep;
-mod waiting;
 
-pub use catch_up::{ReconcileInvocation, ReconcileRequest};
+pub use admitting::{place, request};
+pub use check::{ReconcileInvocation, ReconcileRequest};
+pub use client::{BoardClient, OrderError, read_board};
+pub(crate) use graph::declarations;
 pub use graph::{Dependencies, Dependency, Graph};
-pub(crate) use graph::{OtherDeclarations, record_declared};
 pub use plan_command::{PlanCommand, PlanComment};
 pub use previews::enlist;
+pub use restoring::{RestoreError, restore_board};
 pub use starting::{MAX_UNCOMPARED_RUNS, Received, RunsRequest, StartInvocation, Starter};
 
 use crate::effects;
-use crate::window::Windows;
 use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
+use run_model::codes::SUPERSEDED;
 use run_model::deployment::Deployment;
-use run_model::ledger::Ledger;
 use run_model::protection::ProtectedEstates;
 use run_model::reference::{EstateReference, RunReference};
 use run_model::run::{StoredRun, lifecycle};
@@ -51,16 +42,15 @@ use run_store::states::{RunStateError, RunStates};
 use serde::{Deserialize, Serialize};
 use state_machine::executions::{ExecutionError, Executions};
 use std::sync::Arc;
-use vcs::repository::Repositories;
 
 /// How many estates are read or written at once.
 const PARALLELISM: usize = 16;
-/// If a run has not been updated for this many seconds, a run that waits for it assumes that a
-/// Lambda invocation was interrupted, and starts it or does its follow-up itself.
+/// If a preview has not been updated for this many seconds, one that waits for it assumes that a
+/// Lambda invocation was interrupted, and starts it or hands over its outputs itself.
 const ABANDONED_AFTER: i64 = 60;
 
-/// The payload with which the state machine asks the `report` Lambda function to coordinate a run
-/// with the runs of other estates.
+/// The payload with which the state machine asks the `report` Lambda function to coordinate a
+/// preview with those of other estates.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct OrderInvocation {
@@ -84,7 +74,7 @@ pub enum OrderAction {
     Check,
     /// Arrange for the run to be woken when the upstream run ends.
     Wait,
-    /// Start and wake the runs that follow from a run that has ended.
+    /// Only an execution from before the board asks this, after its report. Nothing is left to do.
     FollowUp,
 }
 
@@ -103,13 +93,11 @@ pub enum OrderAnswer {
     },
 }
 
-/// Makes runs wait for their upstream estates and earlier stages, and starts the runs that follow
-/// from a finished run.
+/// Makes previews wait for their upstream estates, and starts the runs that deal with drift.
 pub struct Coordinator<'a> {
     states: RunStates,
     deployment: Arc<Deployment>,
     executions: &'a dyn Executions,
-    repositories: Option<&'a dyn Repositories>,
     protected: ProtectedEstates,
 }
 
@@ -134,13 +122,7 @@ impl<'a> Coordinator<'a> {
         deployment: Arc<Deployment>,
         executions: &'a dyn Executions,
     ) -> Coordinator<'a> {
-        Coordinator {
-            states,
-            deployment,
-            executions,
-            repositories: None,
-            protected: ProtectedEstates::default(),
-        }
+        Coordinator { states, deployment, executions, protected: ProtectedEstates::default() }
     }
 
     /// Carries out the action that the state machine requests for a run.
@@ -150,15 +132,18 @@ impl<'a> Coordinator<'a> {
     pub async fn handle(&self, invocation: OrderInvocation) -> Result<OrderAnswer, StepError> {
         let RunReference { estate, run, .. } = &invocation.run;
         match (invocation.order, invocation.task_token) {
-            (OrderAction::Check, _) => return self.check(estate, run).await,
+            (OrderAction::Check, _) => {
+                let state = self.states.read_run(estate, run).await?;
+                if !state.kind().is_preview() {
+                    // Only an execution from before the board asks this.
+                    return Ok(OrderAnswer::Failed { code: SUPERSEDED.to_owned() });
+                }
+                return Box::pin(self.check_preview(&state)).await;
+            }
+            (OrderAction::FollowUp, _) => {}
             (OrderAction::Wait, Some(token)) => self.wait(estate, run, token).await?,
             (OrderAction::Wait, None) => {
                 return Err(StepError::MissingReference { what: "task token" });
-            }
-            (OrderAction::FollowUp, _) => {
-                self.follow_up(estate, run).await?;
-                let windows = Windows::new(&self.states, &self.deployment, self.executions);
-                windows.after_run(estate).await?;
             }
         }
         Ok(OrderAnswer::Success)
@@ -176,14 +161,15 @@ impl<'a> Coordinator<'a> {
         }
     }
 
-    /// Finishes what an interrupted invocation has left undone for a run: starts it, or does its
-    /// follow-up. Returns whether it did a follow-up.
+    /// Finishes what an interrupted invocation has left undone for a preview: starts it, or ends it.
+    /// Returns whether it has ended.
     async fn recover(&self, state: &StoredRun) -> Result<bool, StepError> {
         if self.now() - state.progress.updated < ABANDONED_AFTER {
             return Ok(false);
         }
         if state.status().is_final() {
-            Box::pin(self.follow_up(&state.estate, &state.id)).await?;
+            let run = self.states.verify(state.clone()).await?;
+            Box::pin(self.end_preview(&run, run.status())).await?;
         } else {
             self.execute(state).await?;
         }
@@ -198,24 +184,6 @@ impl<'a> Coordinator<'a> {
     /// Starts a run's execution, unless it has started.
     async fn execute(&self, state: &StoredRun) -> Result<(), ExecutionError> {
         effects::perform(self.executions, lifecycle::start(state)).await
-    }
-
-    /// Marks the runs that the estate's ledger shows to be obsolete as superseded, and cancels
-    /// those under the estate's old name. Those that are waiting are woken, so that their
-    /// executions end.
-    async fn end_obsolete(
-        &self,
-        estate: &EstateReference,
-        ledger: &Ledger,
-    ) -> Result<(), StepError> {
-        let mut effects = self.states.supersede_obsolete(estate, ledger).await?;
-        if let Some(name) = ledger.predecessor().and_then(|predecessor| predecessor.name.clone()) {
-            effects.extend(self.states.cancel_runs_of_removed(&self.deployment, vec![name]).await?);
-        }
-        for effect in effects {
-            effects::perform(self.executions, Some(effect)).await?;
-        }
-        Ok(())
     }
 
     fn now(&self) -> i64 {

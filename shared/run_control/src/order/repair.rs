@@ -1,15 +1,24 @@
 //! Creates the runs that deal with drift: an automatic revert after a drift check, and a drift
-//! check after an apply to confirm the repair.
+//! check after an apply to confirm the repair. It also repeats the stale runs that the board does
+//! not.
 
 use super::Coordinator;
+use super::new_runs::cause_of;
+use crate::window::Windows;
+use engine_model::verdict::RejectCode;
+use run_model::board::Kind;
+use run_model::codes::UNTOUCHED;
 use run_model::deployment::Action;
 use run_model::ids::derived_id;
+use run_model::kind::RunKind;
 use run_model::options::RunOptions;
-use run_model::order::Cause;
+use run_model::order::{Cause, Reason};
 use run_model::origin::Origin;
 use run_model::run::{Run, StoredRun};
-use run_model::source::{RevisionName, RunSource};
+use run_model::source::{Commit, Revision, RevisionName, RunSource};
+use run_model::state::NewRun;
 use run_model::status::Status;
+use run_model::trial::is_trial;
 use run_model::trigger::DriftTrigger;
 use run_step::error::StepError;
 use run_store::drift::revert_id;
@@ -17,6 +26,55 @@ use run_store::journal::JournalEntry;
 use std::collections::BTreeSet;
 
 impl Coordinator<'_> {
+    /// Starts the runs that follow from the end of a run, apart from those of the board.
+    pub(crate) async fn follow_up(&self, run: &Run) -> Result<(), StepError> {
+        if run.origin().is_none() || run.kind().is_preview() || is_trial(&run.estate.0) {
+            return Ok(());
+        }
+        let mut started = None;
+        if run.kind().is_check() {
+            started = self.begin_revert(cause_of(run, Reason::Drift)).await?;
+        } else if may_have_repaired(run) {
+            started = self.begin_confirmation(run, cause_of(run, Reason::Repaired)).await?;
+        } else if needs_repetition(run) {
+            started = Some(self.begin_repetition(run).await?);
+        }
+        self.execute_all(started.as_slice()).await?;
+        let windows = Windows::new(&self.states, &self.deployment, self.executions);
+        windows.after_run(&run.estate).await
+    }
+
+    /// Creates a run with the request of one whose plan was stale.
+    async fn begin_repetition(&self, stale: &Run) -> Result<StoredRun, StepError> {
+        let origin = &stale.request;
+        let source = match origin.commit.clone() {
+            Some(Commit { repository, branch, sha, .. }) if !origin.wants_applied_commit => {
+                RunSource::Revision(Revision { repository, branch, name: RevisionName::Hash(sha) })
+            }
+            _ => origin.source.clone(),
+        };
+        let kind = match origin.kind() {
+            RunKind::AutomaticRevert => RunKind::AutomaticRevert,
+            _ => RunKind::RepeatedRequest,
+        };
+        let mut again = self.states.new_origin(&NewRun {
+            run: derived_id(&["stale", stale.id.as_str()]),
+            estate: stale.estate.clone(),
+            kind,
+            source,
+            before: None,
+            author: origin.author.clone(),
+            authors: origin.authors.clone(),
+            bundle: None,
+            plan: None,
+        });
+        again.retried = origin.repeats().cloned();
+        again.options = origin.options.clone();
+        again.wants_applied_commit = origin.wants_applied_commit;
+        again.cause = Some(cause_of(stale, Reason::Stale));
+        Ok(self.states.begin_run(again).await?.0)
+    }
+
     /// Creates the run that automatically reverts drift, if the drift check in `cause` selected
     /// findings to revert. The run plans the estate's last applied commit, and supersedes no other
     /// run.
@@ -34,13 +92,7 @@ impl Coordinator<'_> {
         let Some(mut origin) = origin else { return Ok(None) };
         // Plan the last applied commit, because the head of the branch may have changes that were
         // rejected or still wait for approval.
-        let check = self.states.read_run(&estate, &cause.after.run).await?;
-        let ledger = self.states.ledger(&check).await?;
-        if let (RunSource::Revision(revision), Some(applied)) =
-            (&mut origin.source, ledger.applied().cloned())
-        {
-            revision.name = RevisionName::Hash(applied.commit);
-        }
+        origin.wants_applied_commit = true;
         let entry = JournalEntry::new(origin.requested, &trigger.principal(), &[Action::Target]);
         entry.starting(&origin.run, &options).append(&self.states, &estate).await?;
         origin.options = options;
@@ -90,4 +142,27 @@ impl Coordinator<'_> {
             .begin_check(deployment, estate, check, DriftTrigger::Repair, addresses, Some(cause))
             .await?)
     }
+}
+
+/// A stale plan gets one more run. The board starts it only for a run of the estate's target.
+fn needs_repetition(run: &Run) -> bool {
+    let origin = &run.request;
+    let is_stale = run.status() == Status::Rejected
+        && run.progress.code.as_deref() == Some(RejectCode::Stale.as_str());
+    let is_repetition = origin.cause.as_ref().is_some_and(|cause| cause.reason == Reason::Stale);
+    let is_unwanted = origin.stopped_by.is_some() || run.cancelled_by().is_some();
+    // A saved plan is stale after any later apply, which a new plan of all its source would undo.
+    let may_undo = origin.kind() == RunKind::SavedPlan && !origin.options.is_partial();
+    is_stale
+        && origin.board_kind() != Kind::Full
+        && origin.check_trusted_source().is_ok()
+        && !(is_repetition || is_unwanted || may_undo)
+}
+
+/// Whether the run may have resolved drift findings. A plan without changes counts too, because the
+/// configuration may have been edited to match the drifted values.
+fn may_have_repaired(run: &Run) -> bool {
+    matches!(run.status(), Status::Applied | Status::NothingToDo)
+        && run.progress.code.as_deref() != Some(UNTOUCHED)
+        && !run.request.options.destroys_estate()
 }

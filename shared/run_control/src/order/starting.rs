@@ -5,6 +5,7 @@
 //! `report` compares once and starts the estates that are affected. Its response still names a run
 //! for each estate that may be affected: see [`run_store::announced`].
 
+use super::client::BoardClient;
 use super::plan_command::{PlanCommand, PlanComment, Refusal};
 use super::previews::{ProposedOrder, enlist};
 use super::{PARALLELISM, ReconcileRequest};
@@ -27,9 +28,9 @@ use run_model::state::{NewRun, previous_commit};
 use run_model::title::Title;
 use run_step::error::StepError;
 use run_store::document::Document;
+use run_store::history::affected::Edit;
+use run_store::history::branch::Branch;
 use run_store::keys;
-use run_store::ledger::affected::Edit;
-use run_store::ledger::branch::Branch;
 use run_store::states::{RunStateError, RunStates};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -239,7 +240,8 @@ impl Starter<'_> {
         E: From<RunStateError> + From<ExecutionError>,
     {
         self.expect::<E>(request, estates).await?;
-        let begun = self.start::<E>(request, estates, missed).await?;
+        let begun = self.begin_all(request, estates).await?;
+        self.start::<E>(&begun, missed).await?;
         let runs = begun.into_iter().map(|state| (state.id, state.estate)).collect();
         Ok(Received { runs, is_deferred: false })
     }
@@ -281,6 +283,7 @@ impl Starter<'_> {
     /// If the git host, the store or the state machine fails. Repeating the call finishes the work.
     pub async fn compare_and_start(
         &self,
+        client: &BoardClient<'_>,
         repositories: &dyn Repositories,
         StartInvocation { start_runs: id, .. }: &StartInvocation,
     ) -> Result<(), StepError> {
@@ -341,7 +344,16 @@ impl Starter<'_> {
         self.expect::<StepError>(&request, &estates).await?;
         let commit = (&request.commit, id);
         let statuses = pass_unaffected(self.states, self.deployment, commit, unaffected).await?;
-        self.start::<StepError>(&request, &estates, missed).await?;
+        let begun = self.begin_all(&request, &estates).await?;
+        // Otherwise each of the runs would judge the push for all estates.
+        if request.mode == Mode::Deploy {
+            let branch = Branch::from_commit(&request.commit);
+            let board = client.open().await?;
+            if let Some(log) = self.states.branch_log(&branch).await? {
+                Box::pin(client.note_log(board, &branch, log)).await?;
+            }
+        }
+        self.start::<StepError>(&begun, missed).await?;
         self.states.settle_announced_runs(id).await?;
         if let Some(statuses) = statuses {
             statuses.start(self.executions).await?;
@@ -410,20 +422,23 @@ impl Starter<'_> {
         }
     }
 
-    async fn start<E>(
+    /// Records all runs before any starts, so that a later request can start them if this one is
+    /// interrupted.
+    async fn begin_all(
         &self,
         request: &RunsRequest,
         estates: &[EstateReference],
-        missed: Option<ReconcileRequest>,
-    ) -> Result<Vec<StoredRun>, E>
-    where
-        E: From<RunStateError> + From<ExecutionError>,
-    {
-        // Record all runs before starting any, so that a later request can start them if this one
-        // is interrupted.
+    ) -> Result<Vec<StoredRun>, RunStateError> {
         let begun: Vec<_> = estates.iter().map(|estate| self.begin(request, estate)).collect();
         let begun: Vec<StoredRun> = iter(begun).buffered(PARALLELISM).try_collect().await?;
         enlist(self.states, &begun).await?;
+        Ok(begun)
+    }
+
+    async fn start<E>(&self, begun: &[StoredRun], missed: Option<ReconcileRequest>) -> Result<(), E>
+    where
+        E: From<ExecutionError>,
+    {
         let starts: Vec<_> = begun
             .iter()
             .map(|state| effects::perform(self.executions, lifecycle::start(state)))
@@ -432,7 +447,7 @@ impl Starter<'_> {
         if let Some(missed) = missed {
             self.executions.start(missed.id.as_str(), &json!({"reconcile": missed})).await?;
         }
-        Ok(begun)
+        Ok(())
     }
 
     async fn begin(

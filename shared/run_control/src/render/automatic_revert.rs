@@ -3,9 +3,6 @@
 use engine_model::environment::identifiers::RunId;
 use engine_model::saved_plan::SavedPlan;
 use run_model::deployment::Deployment;
-use run_model::kind::RunKind;
-use run_model::order::Reason;
-use run_model::origin::Origin;
 use run_model::reference::PlanReference;
 use run_model::trigger::DriftTrigger;
 use run_step::error::StepError;
@@ -29,45 +26,28 @@ pub(super) async fn approves(
     masks: &Masks,
     reference: &PlanReference,
 ) -> Result<bool, StepError> {
-    let Some(revert) = original_revert(step.origin()?) else { return Ok(false) };
     let estate = step.run.estate.clone();
     let run = step.run.run.clone();
     // A retry of the step keeps the decision of the first attempt.
-    if let Some(first) = step.states.rendering(&estate, &run).await? {
-        return Ok(!first.needs_approval);
-    }
-    if let Some(first) = approval::find(&step.states, &estate, &run).await? {
-        return Ok(
-            first.decision == Decision::Approved && first.plan_digest == reference.plan_digest
-        );
+    let digest = &reference.plan_digest;
+    if let Some(first) = approval::find_for(&step.states, &estate, &run, digest).await? {
+        return Ok(first.decision == Decision::Approved);
     }
     let mut findings = classify(&SavedPlan { plan: masks.applied_to(&plan.plan), ..plan.clone() });
     findings.retain(|finding| finding.kind == FindingKind::Changed);
     let mut reasons = objections(plan);
-    reasons.extend(exceptions(step, deployment, &revert, &findings).await?);
+    reasons.extend(exceptions(step, deployment, &run, &findings).await?);
     if !reasons.is_empty() {
         record_message(step, &refusal(&reasons)).await?;
         return Ok(false);
     }
-    step.states.count_revert(&estate, &revert, &findings).await?;
+    step.states.count_revert(&estate, &run, &findings).await?;
     let text = "Approved automatically, because this plan only restores recorded values.\n";
     step.store_note(text, None, |_| {}).await?;
     let approved = Decision::Approved;
     let by = DriftTrigger::AutoRevert.principal();
     let approval = approval::record(&step.states, &estate, &run, reference, approved, &by).await?;
     Ok(approval.plan_digest == reference.plan_digest)
-}
-
-/// The ID of the automatic drift revert that this run is, or that it repeats because the revert's
-/// plan was stale. `None` for other runs.
-fn original_revert(origin: &Origin) -> Option<RunId> {
-    if origin.kind() != RunKind::AutomaticRevert {
-        return None;
-    }
-    match &origin.cause {
-        Some(cause) if cause.reason == Reason::Stale => Some(cause.after.run.clone()),
-        _ => Some(origin.run.clone()),
-    }
 }
 
 /// The reasons why these drift findings must not be reverted automatically, such as being muted or
@@ -84,18 +64,7 @@ async fn exceptions(
     if !deployment.reverts_automatically(&estate.0) {
         return Ok(vec!["The estate no longer reverts drift automatically.".to_owned()]);
     }
-    let ledger = step.states.ledger(&step.state).await?;
-    let commit = step.state.commit();
-    let is_applied = match ledger.applied_commit() {
-        Some(applied) => commit.is_some_and(|commit| commit.sha == applied),
-        None => ledger.behind() == 0,
-    };
     let mut reasons = Vec::new();
-    if !is_applied || step.origin()?.rollback.is_some() {
-        let reason = "Its commit is not the one that was last applied, so it may have changes that \
-                      were not approved.";
-        reasons.push(reason.to_owned());
-    }
     let record = step.states.findings_record(estate).await?;
     let acknowledged: BTreeSet<&str> = record
         .findings()

@@ -1,102 +1,93 @@
-//! Carries an approval over from the plan that a run made while it waited for other estates (its
-//! early plan) to its final plan.
+//! Carries an approval over from a plan that a run made while it waited to its next plan.
 
+use super::planned::PlanJob;
 use super::record_paragraphs;
 use crate::review::{RenderedPlan, early};
-use run_model::approvers::{Occasion, Refusal, may_approve};
-use run_model::deployment::Deployment;
+use run_model::approvers::{Allowed, Occasion, Refusal, may_approve};
+use run_model::board::{Plan, PlanDigest, View};
 use run_model::person::{Authorship, PlanAuthors};
-use run_model::reference::{EstateReference, PlanReference};
+use run_model::reference::PlanReference;
 use run_step::error::StepError;
 use run_step::step::Step;
 use run_store::approval::{self, Decision};
 use run_store::early_plan::EarlyApproval;
-use std::collections::BTreeSet;
 
 /// The signed plan of a run, and the facts that decide who may approve it.
 pub(super) struct FinalPlan<'a> {
     pub(super) plan: RenderedPlan<'a>,
     pub(super) reference: &'a PlanReference,
     pub(super) authorship: Option<&'a Authorship>,
-    /// The estates downstream that have not been rolled back before it.
-    pub(super) left_behind: &'a BTreeSet<EstateReference>,
+    /// What the board is to be told.
+    pub(super) facts: &'a Plan,
 }
 
-/// Approves the final plan if a person approved the same changes while the run waited for other
-/// estates, and that approval is still valid. Otherwise adds a note to the run's output that says
-/// why it needs a new approval.
+/// Approves a plan if a person approved the same changes in an earlier plan of the run, and that
+/// approval is still valid. It then returns the digest by which the board knows those changes.
+/// Otherwise it adds a note to the run's output that says why the plan needs a new approval.
 pub(super) async fn approves(
     step: &mut Step<'_>,
-    deployment: &Deployment,
-    early: &EarlyApproval,
+    job: &PlanJob<'_>,
+    view: &View<'_>,
     plan: &FinalPlan<'_>,
-) -> Result<bool, StepError> {
-    let estate = step.run.estate.clone();
-    let run = step.run.run.clone();
+) -> Result<Option<PlanDigest>, StepError> {
+    let (estate, run) = (&job.id.estate, &job.id.run);
+    let Some(early) = step.states.early_approval(estate, run).await? else { return Ok(None) };
     let by = &early.principal;
-    // A retry of the step keeps the decision of the first attempt.
-    if let Some(first) = step.states.rendering(&estate, &run).await? {
-        return Ok(!first.needs_approval);
-    }
-    if let Some(first) = approval::find(&step.states, &estate, &run).await? {
-        let is_same = first.plan_digest == plan.reference.plan_digest;
-        return Ok(first.decision == Decision::Approved && is_same);
-    }
+    let digest = PlanDigest(early.digest.clone());
     let differences =
         early::differences_from(&step.states, step.origin()?, plan.plan, &early.digest).await?;
     let reason = if differences.is_empty() {
-        objection(step, deployment, early, plan).await?
+        objection(step, job, view, &early, plan).await?
     } else {
         Some("its changes differ from those that were reviewed".to_owned())
     };
     if let Some(reason) = reason {
         let heading = format!("The early approval by {by} does not cover this plan: {reason}.");
         record_paragraphs(step, [vec![heading], differences].concat()).await?;
-        return Ok(false);
+        return Ok(None);
     }
     let text = format!("Approved by {by}, who approved an early plan with the same changes.\n");
     step.store_note(&text, None, |_| {}).await?;
-    approval::record(&step.states, &estate, &run, plan.reference, Decision::Approved, by).await?;
-    Ok(true)
+    approval::record(&step.states, estate, run, plan.reference, Decision::Approved, by).await?;
+    Ok(Some(digest))
 }
 
-/// Why an approval that was given while the run waited for other estates is no longer valid, for
-/// reasons other than a changed plan.
+/// Why the approval of an earlier plan with the same changes is no longer valid.
 async fn objection(
     step: &Step<'_>,
-    deployment: &Deployment,
+    job: &PlanJob<'_>,
+    view: &View<'_>,
     early: &EarlyApproval,
     plan: &FinalPlan<'_>,
 ) -> Result<Option<String>, StepError> {
+    let deployment = &job.hosts.deployment;
     let origin = step.origin()?;
     let estate = &step.run.estate;
     let mut authors = PlanAuthors::default();
     if !deployment.approvals(&estate.0).author_may_approve {
+        let authorship = plan.authorship.cloned();
         authors =
-            approval::authors_with(&step.states, &step.state, plan.authorship.cloned()).await?;
+            approval::authors_with(&step.states, deployment, view, &step.state, authorship).await?;
     }
-    let refusal =
-        may_approve(deployment, &estate.0, &early.approver(), Occasion::Early, &authors).err();
-    let is_promoted_late =
-        deployment.stages.for_estate(estate).is_some_and(|stage| stage.own_approval)
-            && origin.promotion.is_some()
-            && !early.is_promoted;
-    let mut endangers_more = false;
-    if step.state.progress.goes_last {
-        let shown = step.states.early_plan(estate, &step.run.run).await?.unwrap_or_default();
-        endangers_more = !plan.left_behind.is_subset(&shown.left_behind);
-    }
+    let occasion = if origin.hold.is_empty() { Occasion::Early } else { Occasion::Held };
+    let refusal = may_approve(deployment, &estate.0, &early.approver(), occasion, &authors);
+    let facts = Plan { digest: PlanDigest(early.digest.clone()), ..plan.facts.clone() };
+    let is_uncovered = job.needs_person(step, &View::new(&job.after(&facts)));
+    let has_own_approval = deployment.stages.for_estate(estate).is_some_and(|it| it.own_approval);
     let expiry = deployment.plan_expiry();
     let too_old = format!("it is more than {expiry} old");
     let objections = [
         (early.has_expired(step.environment.clock.seconds(), expiry), too_old.as_str()),
-        (origin.needs_override(), "an earlier stage has not applied the commit"),
-        (is_promoted_late, "it was given before the earlier stages had applied the commit"),
-        (origin.rollback != early.rollback, "the run has become a rollback since"),
-        (endangers_more, "an estate downstream has not been rolled back first"),
-        (!origin.hold.is_empty(), "the estate is on hold"),
-        (refusal == Some(Refusal::NotPermitted), "they may no longer approve this estate"),
-        (refusal.is_some(), "they may be an author of its changes"),
+        (refusal == Err(Refusal::NotPermitted), "they may no longer approve this estate"),
+        (refusal != Ok(Allowed::Alone), "they may be an author of its changes"),
+        (is_uncovered && origin.needs_override(), "an earlier stage has not applied the commit"),
+        (is_uncovered && origin.rollback != early.rollback, "the run has become a rollback since"),
+        (is_uncovered && !origin.hold.is_empty(), "the estate is on hold"),
+        (
+            is_uncovered && has_own_approval,
+            "it was given before the earlier stages had applied the commit",
+        ),
+        (is_uncovered, "the run has another reason to need a person now"),
     ];
     Ok(objections.into_iter().find_map(|(holds, reason)| holds.then(|| reason.to_owned())))
 }

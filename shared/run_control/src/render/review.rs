@@ -1,13 +1,13 @@
 //! Connects the render step to "review once", the feature that lets a pull request's review approve
 //! the plan.
 
+use super::planned::PlanJob;
 use crate::notify::review_rules;
 use crate::order::Graph;
 use crate::review::{self, Contributions, RenderedPlan, ReviewOutcome};
 use engine_model::saved_plan::SavedPlan;
-use project_settings::Approvals;
+use run_model::board::{Board, View};
 use run_model::deployment::Deployment;
-use run_model::ledger::Ledger;
 use run_model::person::{Authorship, PlanAuthors};
 use run_model::reference::PlanReference;
 use run_step::error::StepError;
@@ -43,11 +43,13 @@ pub(super) async fn remember(
 /// stored permanently, so it must be complete.
 pub(super) async fn contributions(
     step: &mut Step<'_>,
-    hosts: Option<&RepositoryHosts>,
-    ledger: &Ledger,
-    policy: &Approvals,
+    job: &PlanJob<'_>,
+    view: &View<'_>,
 ) -> Result<Contributions, StepError> {
-    let mut contributions = Contributions::collect(&step.states, hosts, &step.state, ledger).await;
+    let policy = job.hosts.deployment.approvals(&step.run.estate.0);
+    let history = job.history.on(view);
+    let mut contributions =
+        Contributions::collect(&step.states, job.hosts, &step.state, history).await;
     if policy.author_may_approve {
         return Ok(contributions);
     }
@@ -79,44 +81,23 @@ pub(super) async fn list_authors(
 
 /// Whether the run may cause one downstream that its authors must not approve. Its pull requests
 /// then have to be looked up, or the person who has merged them would count as an author.
-pub(super) async fn passes_authors_on(
-    step: &Step<'_>,
-    deployment: &Deployment,
-) -> Result<bool, StepError> {
-    if !step.state.kind().plans_and_applies() {
-        return Ok(false);
-    }
-    let downstream = Graph::read(&step.states, deployment).await?.all_downstream(&step.run.estate);
-    Ok(downstream.iter().any(|estate| !deployment.approvals(&estate.0).author_may_approve))
+pub(super) fn passes_authors_on(step: &Step<'_>, deployment: &Deployment, board: &Board) -> bool {
+    let downstream = Graph::from_board(board, deployment).all_downstream(&step.run.estate);
+    downstream.iter().any(|estate| !deployment.approvals(&estate.0).author_may_approve)
 }
 
 /// Whether pull request reviews approve a signed plan. Adds a note to the run's output that names
 /// the approver, or says why the run still needs an approval.
 pub(super) async fn approves(
     step: &mut Step<'_>,
-    hosts: Option<&RepositoryHosts>,
+    hosts: &RepositoryHosts,
     contributions: &Contributions,
-    plan: &SavedPlan,
-    masks: &Masks,
+    plan: RenderedPlan<'_>,
     reference: &PlanReference,
 ) -> Result<bool, StepError> {
-    let estate = &step.run.estate;
-    let run = &step.run.run;
-    let Some(hosts) = hosts.filter(|hosts| review_rules::is_enabled(&hosts.deployment, &estate.0))
-    else {
-        return Ok(false);
-    };
-    // A pull request review cannot approve a run with plan options such as `-target`, because the
-    // reviewed plan was made without them.
-    if !step.options().is_empty() {
+    if !review_rules::is_enabled(&hosts.deployment, &step.run.estate.0) {
         return Ok(false);
     }
-    // If the step is retried, keep the first attempt's decision: a run that was told to wait for an
-    // approval must not be approved now.
-    if let Some(first) = step.states.rendering(estate, run).await? {
-        return Ok(!first.needs_approval);
-    }
-    let plan = RenderedPlan { saved: plan, masked: &masks.applied_to(&plan.plan) };
     match review::decide(
         &step.states,
         &*step.stores.artifacts,

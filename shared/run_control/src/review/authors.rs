@@ -3,13 +3,15 @@
 
 use crate::merges::Merges;
 use crate::notify::{can_write, review_rules};
+use engine_model::environment::identifiers::RunId;
+use run_model::board::RunView;
+use run_model::carried::{self, History};
 use run_model::host_error::{HostError, RepositoryError};
 use run_model::kind::RunKind;
-use run_model::ledger::Ledger;
 use run_model::person::Authorship;
 use run_model::run::Run;
 use run_model::source::Commit;
-use run_store::states::RunStates;
+use run_store::states::{RunStateError, RunStates};
 use std::collections::BTreeSet;
 use vcs::host::{Merge, RepositoryHosts, STEP_WAIT};
 
@@ -24,10 +26,6 @@ pub(super) struct Contribution {
     commits: BTreeSet<String>,
     pub(super) merge: Option<Merge>,
     pub(super) authors: BTreeSet<String>,
-    /// Whether a person has rejected or cancelled a run of any part of it.
-    pub(super) is_refused: bool,
-    /// Whether any part of it was applied once and then undone by a rollback.
-    pub(super) is_undone: bool,
 }
 
 impl Contribution {
@@ -52,16 +50,21 @@ impl Contributions {
     /// be read keeps its own authors and its pusher.
     pub(crate) async fn collect(
         states: &RunStates,
-        hosts: Option<&RepositoryHosts>,
+        hosts: &RepositoryHosts,
         run: &Run,
-        ledger: &Ledger,
+        history: History<'_>,
     ) -> Contributions {
         let mut contributions = Contributions::default();
         match open(states, hosts, run).await {
             Ok(merges) => contributions.merges = merges,
             Err(error) => contributions.unread_authors = Some(error),
         }
-        for change in ledger.contributions(&run.facts()).into_iter().rev() {
+        let mut changes = Vec::new();
+        if let Some(open) = history.view.run(&run.estate, &run.id) {
+            changes = upstream_work(states, history, &open, run).await;
+            changes.extend(history.contributions(&open));
+        }
+        for change in changes.into_iter().rev() {
             let index = contributions
                 .look_up(change.commit.as_deref())
                 .await
@@ -72,8 +75,6 @@ impl Contributions {
                 .unwrap_or_else(|| contributions.add(change.authors, None));
             let contribution = &mut contributions.list[index];
             contribution.commits.extend(change.commit);
-            contribution.is_refused |= change.is_declined;
-            contribution.is_undone |= change.is_undone;
         }
         contributions.list.reverse();
         contributions
@@ -125,7 +126,7 @@ impl Contributions {
         let own_contribution = run.commit().and_then(|commit| self.for_commit(commit));
         let mut logins: BTreeSet<_> =
             self.list.iter().flat_map(|contribution| &contribution.authors).cloned().collect();
-        if run.kind() != RunKind::Push {
+        if run.kind() != RunKind::Push || self.list.is_empty() {
             logins.extend(run.named_authors());
         }
         let merged = self.list.iter().filter(|contribution| contribution.merge.is_some());
@@ -143,14 +144,50 @@ impl Contributions {
 /// `None` for a repository that has no pull requests to read, such as a local clone.
 async fn open(
     states: &RunStates,
-    hosts: Option<&RepositoryHosts>,
+    hosts: &RepositoryHosts,
     run: &Run,
 ) -> Result<Option<Merges>, RepositoryError> {
-    let Some((hosts, commit)) = hosts.zip(run.commit()) else { return Ok(None) };
+    let Some(commit) = run.commit() else { return Ok(None) };
     let has_reviews = review_rules::is_enabled(&hosts.deployment, &run.estate.0);
     if !has_reviews && !can_write(&hosts.deployment, &commit.repository) {
         return Ok(None);
     }
     let host = hosts.retrying(&commit.repository, STEP_WAIT).await?;
     Ok(Some(Merges::new(states.clone(), host, commit.clone(), run.request.requested)))
+}
+
+/// The authors of the upstream runs whose changed outputs the plan includes. The run that has
+/// caused this one is left out, so that the authors of an upstream change may review this estate's.
+/// So is one of a commit that the estate applies itself.
+async fn upstream_work(
+    states: &RunStates,
+    history: History<'_>,
+    open: &RunView<'_>,
+    run: &Run,
+) -> Vec<carried::Contribution> {
+    let cause = run.request.cause.as_ref().map(|cause| &cause.after.run);
+    let mut work = Vec::new();
+    for other in open.follows.iter().filter(|other| Some(**other) != cause && ***other != run.id) {
+        match upstream_authors(states, history, other).await {
+            Ok(authors) if authors.is_empty() => {}
+            Ok(authors) => work.push(carried::Contribution { commit: None, authors }),
+            Err(error) => tracing::warn!(%error, run = %other, "cannot read a run's authors"),
+        }
+    }
+    work
+}
+
+async fn upstream_authors(
+    states: &RunStates,
+    history: History<'_>,
+    id: &RunId,
+) -> Result<BTreeSet<String>, RunStateError> {
+    let Some(estate) = states.estate_of(id).await? else { return Ok(BTreeSet::new()) };
+    let run = states.read_run(&estate, id).await?;
+    let push = run.commit().and_then(|it| history.view.board().push_of(history.name, &it.sha));
+    if estate == *history.name || push.is_some_and(|it| history.view.concerns(history.name, it)) {
+        return Ok(BTreeSet::new());
+    }
+    let authorship = states.rendering(&estate, id).await?.and_then(|it| it.authorship);
+    Ok(authorship.map_or_else(|| run.named_authors(), |authorship| authorship.logins))
 }

@@ -27,7 +27,6 @@ use vcs::host::{Merge, MergedPullRequest};
 const MAX_EARLIER_MERGES: usize = 10;
 
 const NOT_MERGED: &str = "its commit is not the result of merging a pull request";
-const DECLINED: &str = "an earlier run of this commit was declined or cancelled";
 
 /// The result of looking for reviews of a plan.
 pub(crate) enum ReviewOutcome {
@@ -58,8 +57,10 @@ pub(crate) async fn decide(
     let Some(commit) = &origin.commit else { return Ok(ReviewOutcome::NotApplicable) };
     // If the run already has a decision, keep it. An earlier attempt of this step may have recorded
     // the approval and then been interrupted.
-    if let Some(approval) = approval::find(states, &origin.estate, &origin.run).await? {
-        if approval.plan_digest == reference.plan_digest && !approval.reviews.is_empty() {
+    if let Some(approval) =
+        approval::find_for(states, &origin.estate, &origin.run, &reference.plan_digest).await?
+    {
+        if !approval.reviews.is_empty() {
             return Ok(ReviewOutcome::Approved(approval.approver()));
         }
         return Ok(ReviewOutcome::NotApplicable);
@@ -67,9 +68,6 @@ pub(crate) async fn decide(
     let reviews = async {
         if let Some(error) = &contributions.unread_authors {
             return Err(unreadable(error));
-        }
-        if contributions.for_commit(commit).is_some_and(|contribution| contribution.is_refused) {
-            return Err(refusal(DECLINED));
         }
         let edit = states.last_edit(origin.estate.0.as_str(), commit).await?;
         let Some(changes) = PlanChanges::from_plan(plan) else {
@@ -178,12 +176,6 @@ impl Search<'_> {
     /// That of `edit`, the last commit that changed the estate, comes first.
     async fn reviews(&self, edit: &Commit) -> Result<Vec<ApprovingReview>, Stop> {
         let merge = self.last_merge(edit).await?;
-        let list = &self.contributions.list;
-        if list.iter().any(|contribution| {
-            contribution.is_refused && contribution.number() == Some(merge.number)
-        }) {
-            return Err(refusal(DECLINED));
-        }
         let request = self.with_reviews(&merge).await?.ok_or_else(|| refusal(NOT_MERGED))?;
         let earlier = self.earlier(merge.number).await?;
         let own_review = self.reviewed(&request, &earlier.authors).await?;
@@ -273,9 +265,7 @@ impl Search<'_> {
         let mut earlier = Earlier::default();
         for (age, other) in others.into_iter().rev().enumerate().rev() {
             let authors = match &other.merge {
-                Some(merge)
-                    if age < MAX_EARLIER_MERGES && !other.is_refused && !other.is_undone =>
-                {
+                Some(merge) if age < MAX_EARLIER_MERGES => {
                     self.add_merge(&mut earlier, merge).await?
                 }
                 _ => other.authors.clone(),

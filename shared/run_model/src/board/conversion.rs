@@ -25,7 +25,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct OldRecords {
     pub estates: BTreeMap<EstateReference, OldEstate>,
     pub graph: OldGraph,
-    /// If a branch has ledgers but no log, give it one that starts at its head.
+    /// If a branch has ledgers but no log, its head is guessed from them.
     pub logs: BTreeMap<BranchName, BranchLog>,
     /// The [open runs](OldLedger::open_runs) whose apply is under way.
     pub applies: BTreeMap<RunId, OldApply>,
@@ -139,7 +139,8 @@ impl Conversion<'_> {
         heads.push((log.start(), &[]));
         heads.extend(log.pushes().filter_map(|moves| Some((&*moves.last()?.after, moves))));
 
-        let mut branch = Branch::default();
+        let mut branch =
+            Branch { is_guessed: !self.old.logs.contains_key(name), ..Branch::default() };
         let mut pushes = Vec::new();
         let mut commits = BTreeMap::new();
         for (head, moves) in heads {
@@ -354,7 +355,10 @@ impl Conversion<'_> {
         let estate = &mut self.board.estates[index];
         estate.due = None;
         if is_due || (is_held && !estate.runs.is_empty()) {
-            estate.retarget(now, Cause::Restore);
+            // The successor of a run has its authors, who still may not approve it.
+            let replaced = ledger.runs.iter().rfind(|open| open.is_live());
+            let cause = replaced.map_or(Cause::Restore, |open| Cause::Outage(open.run.clone()));
+            estate.retarget(now, cause);
         }
     }
 
@@ -383,7 +387,7 @@ impl Conversion<'_> {
             removal: None,
             deletes: BTreeSet::new(),
             creates: BTreeSet::new(),
-            repeats_command: false,
+            has_objection: false,
             dependencies: Dependencies::default(),
         });
         let runs = &mut self.board.estates[index].runs;

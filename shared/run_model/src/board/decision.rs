@@ -1,6 +1,6 @@
 //! One decision: notes news, and then does what is next until nothing is.
 
-use super::ending::{admit, end};
+use super::ending::{admit, end, note_late_stop};
 use super::estate_set::EstateIndex;
 use super::facts::{Board, Phase, Run, RunIndex};
 use super::holds::Rules;
@@ -8,7 +8,9 @@ use super::jobs::execution;
 use super::news::{ChangedOutputs, JobId, News};
 use super::next::{Action, Step, next};
 use super::order::Order;
-use super::planning::{note_approval, note_lapse, note_plan};
+use super::planning::{
+    learn_dependencies, note_approval, note_concerns, note_lapse, note_plan, note_postponement,
+};
 use super::settings::{note_declared, note_restore, note_settings, reorder};
 use super::targets::{note_push, note_request};
 use super::terms::{Kind, Outcome};
@@ -74,6 +76,19 @@ impl Decision<'_> {
                     note_plan(self.board, &self.order, at, plan, concerns);
                 }
             }
+            News::Postponed { job, continues } => {
+                if let Some(at) = self.end_job(job, *continues, |run| !run.is_applying()) {
+                    note_postponement(self.board, at);
+                }
+            }
+            News::Learned { job, dependencies, concerns } => {
+                if let Some(at) = board.find_run(&job.estate, &job.run)
+                    && board.estates[at.estate].runs[at.run].job() == Some(job.number)
+                {
+                    learn_dependencies(board, at.estate, dependencies);
+                    note_concerns(board, at, concerns);
+                }
+            }
             News::Approved { estate, run, shown } => {
                 if let Some(at) = board.find_run(estate, run) {
                     note_approval(board, at, shown);
@@ -86,6 +101,11 @@ impl Decision<'_> {
             }
             News::Declined { estate, run } => self.end_unapplied(estate, run, Outcome::Declined),
             News::Expired { estate, run } => self.end_unapplied(estate, run, Outcome::Refused),
+            News::StoppedLate { job } => {
+                if let Some(at) = board.find_run(&job.estate, &job.run) {
+                    note_late_stop(board, at);
+                }
+            }
             News::Ended { job, outcome, outputs, continues } => {
                 // Only the board decides that a plan has left nothing to do.
                 let may_end = |run: &Run| run.is_applying() || *outcome != Outcome::Succeeded;

@@ -50,6 +50,17 @@ fn use_attempt(board: &mut Board, estate: EstateIndex, run: &Run) -> Option<Tick
     Some(board.estates[estate].target_since)
 }
 
+/// Marks the changes of a full run's apply as declined. Its success does not take that back.
+pub(super) fn note_late_stop(board: &mut Board, at: RunIndex) {
+    let run = &board.estates[at.estate].runs[at.run];
+    if run.kind != Kind::Full || !run.is_applying() {
+        return;
+    }
+    for change in board.carried(at.estate, run.position.reach) {
+        board.estates[at.estate].mark(change, Setback::Declined, None, board.clock);
+    }
+}
+
 /// Lists an ended run until its report is queued.
 pub(super) fn report(board: &mut Board, estate: EstateReference, mut run: Run, outcome: Outcome) {
     let job = board.tick();

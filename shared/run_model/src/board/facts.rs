@@ -47,6 +47,10 @@ pub(super) struct Branch {
     pub(super) declared_under: Option<u64>,
     /// Oldest first.
     pub(super) pushes: Vec<Push>,
+    /// Whether its head is the last that a release without logs has planned. The next push may then
+    /// be from before the upgrade, so it needs a person.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_guessed: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -80,7 +80,7 @@ impl<'b> Rules<'b> {
             (Reason::SkipsStages, is_upload && !place.earlier_stages.is_empty()),
             (Reason::Restored, facts.is_restored),
             (Reason::OwnApproval, facts.settings.has_own_approval && has_turn && !is_revert),
-            (Reason::RepeatsCommand, run.plan.as_ref().is_some_and(|plan| plan.repeats_command)),
+            (Reason::Objection, run.plan.as_ref().is_some_and(|plan| plan.has_objection)),
         ] {
             if holds {
                 reasons.insert(reason, Extent::default());

@@ -47,12 +47,6 @@ impl OldOrder {
 pub struct OldLedger(pub(super) Ledger);
 
 impl OldLedger {
-    /// For an estate whose last applied commit is known only from its runs.
-    pub fn from_applied_run(run: RunId, commit: String) -> OldLedger {
-        let position = Some(commit.clone());
-        OldLedger(Ledger { position, applied: Some(Applied { commit, run }), ..Ledger::default() })
-    }
-
     /// For a ledger that cannot be read. It may have had a hold.
     pub fn damaged() -> OldLedger {
         let hold = Some(Hold { reasons: Reasons::One(HoldReason::Other) });

@@ -17,6 +17,7 @@ mod news;
 mod next;
 mod order;
 mod planning;
+mod queries;
 mod settings;
 mod statuses;
 mod stored;
@@ -33,6 +34,7 @@ pub use news::{
     ChangedOutputs, Concern, EstateSettings, Head, JobId, Movement, News, PushNews, Request,
     RequestedCommit, SavedPlan, Settings,
 };
+pub use queries::{Progress, SetbackCause};
 pub use statuses::{
     Change, CommitStatus, EstateStatus, EstateView, Hold, PushView, RunStatus, RunView, View,
 };

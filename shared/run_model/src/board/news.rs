@@ -3,7 +3,7 @@
 //! News may be noted late, in another order or more than once. Each piece therefore names what it
 //! follows from, such as a job or the branch's last push, and is ignored if that has passed.
 
-use super::terms::{BranchName, Kind, Outcome, Plan, Shown, Tick};
+use super::terms::{BranchName, Dependencies, Kind, Outcome, Plan, Shown, Tick};
 use crate::reference::EstateReference;
 use engine_model::environment::identifiers::RunId;
 use serde::{Deserialize, Serialize};
@@ -15,8 +15,8 @@ pub enum News {
     /// The deployment's estates, stages or pauses may have changed.
     Configured(Settings),
     Pushed(PushNews),
-    /// The `depends_on` of a branch's estates. Note it together with the push or the settings that
-    /// change it. It is ignored unless `head` is still the head.
+    /// The `depends_on` of some of a branch's estates. It is ignored unless `head` is still the
+    /// head.
     Declared {
         branch: BranchName,
         head: Head,
@@ -33,6 +33,18 @@ pub enum News {
         concerns: Vec<(Tick, Concern)>,
         /// Whether the job's execution will do the run's next job, if that is due at once.
         continues: bool,
+    },
+    /// A job has made no plan: an early one would be of no use, or the run has found an upstream
+    /// estate that it may have to wait for.
+    Postponed {
+        job: JobId,
+        continues: bool,
+    },
+    /// What a job has found out about its estate, apart from a plan.
+    Learned {
+        job: JobId,
+        dependencies: Dependencies,
+        concerns: Vec<(Tick, Concern)>,
     },
     /// It is ignored if the run's plan has other changes by now.
     Approved {
@@ -56,6 +68,11 @@ pub enum News {
     Expired {
         estate: EstateReference,
         run: RunId,
+    },
+    /// A person has stopped an apply too late to keep it from succeeding. That still holds its
+    /// changes in the estates after it.
+    StoppedLate {
+        job: JobId,
     },
     /// A job has ended its run.
     Ended {
@@ -129,6 +146,9 @@ pub struct PushNews {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Movement {
+    /// The branch was at this commit when the board first heard of it. Any estate may have been
+    /// applied there from the CLI. Only those that it is known to concern get a run, which is held.
+    Start,
     Forward,
     /// `kept` is the newest earlier head that the branch still has, if one is known.
     Forced {

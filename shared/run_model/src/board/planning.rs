@@ -1,7 +1,7 @@
 //! Notes plans and their approvals.
 
 use super::estate_set::{EstateIndex, EstateSet};
-use super::facts::{Approval, Board, Phase, RunIndex};
+use super::facts::{Approval, Board, MarkKey, Phase, RunIndex};
 use super::news::Concern;
 use super::order::Order;
 use super::terms::{Dependencies, Extent, Kind, Plan, PlanResult, Reasons, Setback, Shown, Tick};
@@ -26,25 +26,46 @@ pub(super) fn note_plan(
         run.approvals_since = now;
     }
     let reach = run.position.reach;
-    let whole = run.position.push;
     let is_full = run.kind == Kind::Full;
-    // A repeated command may be all that the plan does.
-    let may_be_empty = (plan.result == PlanResult::Empty || plan.repeats_command) && !run.is_early;
+    // The change that is objected to may be all that the plan does.
+    let may_be_empty = (plan.result == PlanResult::Empty || plan.has_objection) && !run.is_early;
 
+    note_concerns(board, at, concerns);
+    if is_full {
+        mark_skipped(board, order, at.estate, reach, may_be_empty);
+    }
+}
+
+/// The run plans again when it is its turn, or earlier if this job was not early.
+pub(super) fn note_postponement(board: &mut Board, at: RunIndex) {
+    let run = &mut board.estates[at.estate].runs[at.run];
+    run.phase = Phase::Waiting;
+    if !run.is_early {
+        run.plan_job = Tick::default();
+    }
+}
+
+/// Settles whether the pushes up to a run's commit concern its estate.
+pub(super) fn note_concerns(board: &mut Board, at: RunIndex, concerns: &[(Tick, Concern)]) {
+    let whole = board.estates[at.estate].runs[at.run].position.push;
     let pushes = board.pushes_mut(at.estate);
+    let mut unrelated = Vec::new();
     for (push, concern) in concerns.iter().filter(|(push, _)| *push <= whole) {
         let Ok(position) = pushes.binary_search_by_key(push, |push| push.at) else { continue };
         let push = &mut pushes[position];
         match concern {
             Concern::Known if push.concerned.contains(at.estate) => push.known.insert(at.estate),
             Concern::Unrelated if !push.known.contains(at.estate) => {
-                push.concerned.remove(at.estate)
+                push.concerned.remove(at.estate);
+                unrelated.push(push.at);
             }
             _ => {}
         }
     }
-    if is_full {
-        mark_skipped(board, order, at.estate, reach, may_be_empty);
+    // A push has not failed in an estate that it does not concern.
+    let estate = &mut board.estates[at.estate];
+    for change in unrelated.into_iter().filter(|change| !estate.follows.contains_key(change)) {
+        estate.marks.remove(&MarkKey { change, setback: Setback::Failed, source: None });
     }
 }
 

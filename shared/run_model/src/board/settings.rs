@@ -42,6 +42,8 @@ pub(super) fn note_settings(board: &mut Board, settings: &Settings) {
         let old = estate.settings.clone();
         if old.is_paused && !new.is_paused {
             estate.held_until = now;
+            // A plan that was made during the pause is not signed.
+            estate.touched = now;
         }
         if estate.is_removed || old.branch != new.branch {
             join_branch(board, index, new, &open);
@@ -94,7 +96,7 @@ fn join_branch(
 }
 
 /// Makes new settings a change that needs a person. A plan could rule out a push, but not this.
-fn bring_settings(board: &mut Board, index: EstateIndex, now: Tick) {
+pub(super) fn bring_settings(board: &mut Board, index: EstateIndex, now: Tick) {
     if board.pushes(index).is_empty() {
         return;
     }
@@ -121,8 +123,9 @@ pub(super) fn note_declared(
     }
     declaring.declared_under = Some(settings_version);
     for (name, estate) in &mut board.estates {
-        if estate.settings.branch.as_ref() == Some(branch) {
-            let declared = depends_on.get(name).cloned().unwrap_or_default();
+        if estate.settings.branch.as_ref() == Some(branch)
+            && let Some(declared) = depends_on.get(name).cloned()
+        {
             estate.reads.extend(estate.declared.difference(&declared).cloned());
             estate.declared = declared;
         }

@@ -12,8 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Answers questions about one state of the board. Make it once for many questions.
 pub struct View<'b> {
-    board: &'b Board,
-    rules: Rules<'b>,
+    pub(super) board: &'b Board,
+    pub(super) rules: Rules<'b>,
     pushes: BTreeMap<Tick, (&'b BranchName, &'b Push)>,
 }
 
@@ -219,7 +219,7 @@ impl<'b> View<'b> {
         statuses
     }
 
-    fn estate_status(&self, index: EstateIndex) -> EstateStatus {
+    pub(super) fn estate_status(&self, index: EstateIndex) -> EstateStatus {
         let board = self.board;
         let estate = &board.estates[index];
         if let Some(run) = estate.runs.iter().find(|run| run.is_applying()).or(estate.runs.first())
@@ -293,7 +293,7 @@ impl<'b> View<'b> {
         holds
     }
 
-    fn change(&self, index: EstateIndex, change: Tick) -> Change<'b> {
+    pub(super) fn change(&self, index: EstateIndex, change: Tick) -> Change<'b> {
         if let Some(push) = self.push(change) {
             return Change::Push(push);
         }
@@ -301,12 +301,12 @@ impl<'b> View<'b> {
         followed.and_then(|followed| followed.run.as_ref()).map_or(Change::Settings, Change::Run)
     }
 
-    fn push(&self, at: Tick) -> Option<PushView<'b>> {
+    pub(super) fn push(&self, at: Tick) -> Option<PushView<'b>> {
         let (branch, push) = self.pushes.get(&at)?;
         Some(PushView { at, branch, before: push.before.as_deref(), commit: &push.commit })
     }
 
-    fn names(&self, estates: &EstateSet) -> Vec<&'b EstateReference> {
+    pub(super) fn names(&self, estates: &EstateSet) -> Vec<&'b EstateReference> {
         let found = estates.iter().filter_map(|index| self.board.estates.get_index(index));
         found.map(|(name, _)| name).collect()
     }

@@ -6,6 +6,7 @@ use super::facts::{Board, Followed, Position, Push, Run};
 use super::news::{Concern, Movement, PushNews, Request, RequestedCommit};
 use super::order::Order;
 use super::planning::learn_dependencies;
+use super::settings::bring_settings;
 use super::terms::{Cause, Extent, Kind, Outcome, Setback, Tick};
 
 /// For how many seconds a repeated request is recognized.
@@ -30,12 +31,13 @@ pub(super) fn note_push(board: &mut Board, news: &PushNews) -> bool {
     }
     let branch = board.branches.entry(news.branch.clone()).or_default();
     let kept = match &news.movement {
-        Movement::Forward => None,
+        Movement::Start | Movement::Forward => None,
         Movement::Forced { kept } => {
             let push = branch.pushes.iter().rfind(|push| Some(&push.commit) == kept.as_ref());
             Some(push.map(|push| push.at).unwrap_or_default())
         }
     };
+    let may_be_old = std::mem::take(&mut branch.is_guessed);
     branch.count += 1;
     branch.declared_under = None;
     branch.pushes.push(Push {
@@ -47,9 +49,22 @@ pub(super) fn note_push(board: &mut Board, news: &PushNews) -> bool {
     });
     for index in concerned.iter() {
         let estate = &mut board.estates[index];
+        if news.movement == Movement::Start {
+            estate.contents.applied = Position { commit: None, push: at, reach: at };
+            estate.contents.reached = estate.contents.applied.clone();
+            if known.contains(index) {
+                bring_settings(board, index, at);
+            }
+            continue;
+        }
         if estate.settings.has_webhooks && (known.contains(index) || estate.pin.is_none()) {
             estate.pin = None;
             estate.retarget(at, Cause::Push);
+            if may_be_old {
+                // A plan could rule out the push, but not this.
+                estate.follows.insert(at, Followed { since: at, run: None });
+                estate.held_until = at;
+            }
             if kept.is_some() {
                 supersede(board, index, Run::is_pending_full);
             }

@@ -92,8 +92,9 @@ pub struct Plan {
     pub deletes: BTreeSet<String>,
     /// The resource types that it creates. A replacement is no creation, and nor is an import.
     pub creates: BTreeSet<String>,
-    /// Whether it repeats a command in which an earlier run was interrupted.
-    pub repeats_command: bool,
+    /// Whether it needs a person for a change that no push has brought: it repeats an interrupted
+    /// command, for example, or undoes an apply from the CLI.
+    pub has_objection: bool,
     pub dependencies: Dependencies,
 }
 
@@ -165,7 +166,8 @@ pub enum Reason {
     MayBeInUse,
     /// Its stage has `own_approval`, and it waits for no earlier stage any more.
     OwnApproval,
-    RepeatsCommand,
+    /// See [`Plan::has_objection`].
+    Objection,
 }
 
 /// How far a reason goes. An approval stops covering a reason that has grown.
@@ -191,6 +193,10 @@ pub struct Shown {
 }
 
 impl Shown {
+    pub fn digest(&self) -> &PlanDigest {
+        &self.digest
+    }
+
     /// What a pull request's reviewer has seen: the changes, and no reason. `at` is the board's
     /// [clock](super::Board::clock) when the review was found to count.
     pub fn without_reasons(digest: PlanDigest, at: Tick) -> Shown {
@@ -206,5 +212,11 @@ impl Extent {
     pub(super) fn add(&mut self, estates: &EstateSet, newest: Tick) {
         self.estates.add_all(estates);
         self.newest = self.newest.max(newest);
+    }
+}
+
+impl From<Tick> for u64 {
+    fn from(tick: Tick) -> u64 {
+        tick.0
     }
 }

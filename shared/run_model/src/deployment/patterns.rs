@@ -6,7 +6,7 @@
 use super::DeploymentError;
 use super::principals::EVERY_ESTATE;
 use project_settings::{PLACEHOLDER, check_environment};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use toml::{Table, Value};
 use values::wildcard::matches;
 
@@ -26,29 +26,18 @@ pub(super) fn expand(file: &mut Table) -> Result<(), DeploymentError> {
             .map_err(|problem| DeploymentError::Entry { table: DEFAULTS.to_owned(), problem })?;
     }
     let names: Vec<String> = estates.keys().cloned().collect();
-    let read_only: BTreeSet<String> = estates
-        .iter()
-        .filter(|(_, settings)| settings.get("read_only") == Some(&Value::Boolean(true)))
-        .map(|(name, _)| name.clone())
-        .collect();
     if let Some(Value::Table(principals)) = file.get_mut("principals") {
         for (_, principal) in principals.iter_mut() {
             expand_list(principal, &names, |pattern| pattern != EVERY_ESTATE);
         }
     }
     if let Some(Value::Array(stages)) = file.get_mut("stages") {
-        stages.iter_mut().try_for_each(|stage| expand_stage(stage, &names, &read_only))?;
+        stages.iter_mut().try_for_each(|stage| expand_stage(stage, &names))?;
     }
     Ok(())
 }
 
-/// A stage skips read-only estates, so it may end up empty. Only a list that is
-/// written empty is an error.
-fn expand_stage(
-    stage: &mut Value,
-    names: &[String],
-    read_only: &BTreeSet<String>,
-) -> Result<(), DeploymentError> {
+fn expand_stage(stage: &mut Value, names: &[String]) -> Result<(), DeploymentError> {
     let Some(Value::Array(written)) = stage.get(ESTATES) else { return Ok(()) };
     if written.is_empty() {
         let name = stage.get("name").and_then(Value::as_str).unwrap_or_default();
@@ -57,9 +46,6 @@ fn expand_stage(
         return Err(DeploymentError::Entry { table: "stages".to_owned(), problem });
     }
     expand_list(stage, names, |_| true);
-    if let Some(Value::Array(list)) = stage.get_mut(ESTATES) {
-        list.retain(|entry| entry.as_str().is_none_or(|estate| !read_only.contains(estate)));
-    }
     Ok(())
 }
 

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Stage {
     /// The name on pages and in messages.
     pub name: String,
-    /// Names or patterns of estates. Those that are `read_only` are skipped.
+    /// Names or patterns of estates. A `read_only` one counts only if it has records.
     /// Each estate is in at most one stage, and those of one repository follow the same
     /// branch.
     #[schemars(with = "Vec<String>")]
@@ -76,6 +76,10 @@ impl Deployment {
                 let Some(settings) = self.estates.get(name) else {
                     return Err(wrong("is not defined; correct its name, or remove it"));
                 };
+                // A pattern may also match an estate that only plans another branch.
+                if settings.read_only {
+                    continue;
+                }
                 let Some(repository) = &settings.repository else {
                     return Err(wrong(
                         "applies no commits, because it has no repository; remove it",

@@ -5,6 +5,7 @@ use crate::artifact::ArtifactReference;
 use crate::codes::{ABANDONED, CANCELLED, SUPERSEDED};
 use crate::counts::PlanCounts;
 use crate::kind::RunKind;
+use crate::order::AwaitedEstate;
 use crate::reference::{Outcome, PlanReference, RunReference};
 use crate::status::Status;
 use engine_model::environment::identifiers::{Principal, RunId};
@@ -21,8 +22,10 @@ pub enum Event {
     /// The plan has not been rendered, so there is nothing to approve yet. The resulting state is
     /// shown, but not stored.
     RenderingMissing,
-    /// The execution has been resumed with an approval.
-    Approved,
+    /// The board has put the run in this place.
+    Placed(Turn),
+    /// A job is about to plan, and so drops what an earlier one has planned.
+    Planning,
     Validated,
     /// `apply` is about to make its first change. From here on the run cannot be cancelled.
     ApplyBegan,
@@ -34,19 +37,31 @@ pub enum Event {
     ApplyPutOff,
     CancelledBy(Principal),
     SupersededBy(RunId),
-    /// A run that a person requested has stopped waiting for this one, which is approved but has
-    /// reported nothing for a long time.
-    PassedBy(RunId),
-    /// The state machine reports that the run waits for an approval, or has ended.
+    /// The run has ended.
     Reported {
         outcome: Outcome,
         code: Option<String>,
-        task_token: Option<String>,
     },
     /// The drift scan that was to start the run has not done so in time.
     NeverStarted,
     /// The run's execution has ended without a report.
     Abandoned,
+}
+
+/// What the board lets a run do.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Turn {
+    Planning,
+    Waiting {
+        needs_person: bool,
+        waiting_for: Option<AwaitedEstate>,
+        /// The earlier stage of that estate.
+        stage: Option<String>,
+        is_paused: bool,
+        /// Whether it makes a plan meanwhile.
+        is_planning: bool,
+    },
+    Admitted,
 }
 
 /// The result of the plan step.
@@ -97,11 +112,9 @@ pub fn handle(mut state: StoredRun, event: &Event) -> Transition {
         }
         (Event::Planned { changes, result }, _) => record_plan(&mut state, *changes, result),
         (Event::RenderingMissing, Status::WaitingForApproval) => state.status = Status::Planned,
-        (Event::Approved, Status::WaitingForApproval) => {
-            state.status = Status::Approved;
-            state.progress.task_token = None;
-        }
-        (Event::RenderingMissing | Event::Approved, _) => {}
+        (Event::RenderingMissing, _) => {}
+        (Event::Placed(turn), _) => place(&mut state, turn),
+        (Event::Planning, _) => begin_plan(&mut state),
         (Event::Validated, _) => state.status = Status::Validated,
         (Event::ApplyBegan, _) if state.is_stopped() => {}
         (Event::ApplyBegan, _) => state.status = Status::Applying,
@@ -114,23 +127,15 @@ pub fn handle(mut state: StoredRun, event: &Event) -> Transition {
             // A run that has not started is started, so that its first step ends it.
             effect = pending_effect(&state);
         }
+        (Event::SupersededBy(_), Status::Applying) => {}
         (Event::SupersededBy(newer), _) => {
-            if may_be_superseded(&state) {
-                state.superseded_by = Some(newer.clone());
-            }
+            state.superseded_by = Some(newer.clone());
             effect = wake(&state);
         }
-        (Event::PassedBy(newer), Status::Approved | Status::Validated) if !state.is_stopped() => {
-            state.superseded_by = Some(newer.clone());
-        }
-        (Event::PassedBy(_), _) => {}
-        // The run was stopped before it had a task token, so nothing would end its wait.
-        (Event::Reported { outcome: Outcome::Waiting, .. }, _) if state.is_stopped() => {}
-        (Event::Reported { outcome, code, task_token }, _) => {
+        (Event::Reported { outcome, code }, _) => {
             state.status = reported_status(&state, *outcome, code.as_deref());
             // A code that a step has set is more specific than the state machine's error name.
             state.progress.code = state.progress.code.or_else(|| code.clone());
-            state.progress.task_token.clone_from(task_token);
         }
         (Event::NeverStarted, Status::Requested) | (Event::Abandoned, _) => {
             state.status = Status::Failed;
@@ -154,17 +159,57 @@ pub fn start(state: &Run<impl AnyRequest>) -> Option<Effect> {
     is_due.then(|| Effect::Start(state.reference()))
 }
 
-/// Whether the run is neither approved nor stopped, so that a newer push can still replace it.
-pub fn may_be_superseded<R>(state: &Run<R>) -> bool {
-    use Status::{Fetched, Planned, Requested, WaitingForApproval};
-    matches!(state.status, Requested | Fetched | Planned | WaitingForApproval)
-        && !state.is_stopped()
+/// Gives a run the status and the wait of its turn, unless it has got further than that.
+pub fn place<R>(state: &mut Run<R>, turn: &Turn) {
+    use Status::{Approved, Fetched, Planned, Requested, WaitingForApproval};
+    if !matches!(state.status, Requested | Fetched | Planned | WaitingForApproval) {
+        return;
+    }
+    let may_wait = !state.is_stopped() || state.status == WaitingForApproval;
+    let can_be_approved = state.progress.plan.is_some() && may_wait;
+    let progress = &mut state.progress;
+    progress.waiting_for = None;
+    progress.held_by_stage = None;
+    progress.is_paused = false;
+    progress.plans_early = false;
+    state.status = match turn {
+        Turn::Admitted => Approved,
+        Turn::Planning if state.status == WaitingForApproval => Planned,
+        Turn::Planning => state.status,
+        Turn::Waiting { needs_person, waiting_for, stage, is_paused, is_planning } => {
+            progress.waiting_for.clone_from(waiting_for);
+            progress.held_by_stage.clone_from(stage);
+            progress.is_paused = *is_paused;
+            progress.plans_early = *is_planning;
+            match state.status {
+                _ if can_be_approved && *needs_person && !is_planning => WaitingForApproval,
+                WaitingForApproval | Planned => Planned,
+                _ => Fetched,
+            }
+        }
+    };
+}
+
+fn begin_plan(state: &mut StoredRun) {
+    let progress = &mut state.progress;
+    if progress.changes.is_some() || progress.code.is_some() {
+        progress.notes.clear();
+        progress.parts.clear();
+        progress.logs.clear();
+        progress.ran_on.clear();
+    }
+    progress.plan = None;
+    progress.changes = None;
+    progress.has_changes = false;
+    progress.code = None;
+    if state.status != Status::Requested {
+        state.status = Status::Fetched;
+    }
 }
 
 /// The status that an outcome of the state machine stands for.
 pub fn reported_status<R>(state: &Run<R>, outcome: Outcome, code: Option<&str>) -> Status {
     match outcome {
-        Outcome::Waiting => Status::WaitingForApproval,
         Outcome::Applied => Status::Applied,
         Outcome::Planned if state.progress.has_changes => Status::Told,
         Outcome::Planned => Status::NothingToDo,

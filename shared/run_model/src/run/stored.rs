@@ -3,7 +3,6 @@
 
 use super::{AnyRequest, Run};
 use crate::counts::PlanCounts;
-use crate::hold::HoldReason;
 use crate::order::RunOrder;
 use crate::origin::Origin;
 use crate::progress::RunProgress;
@@ -95,7 +94,6 @@ impl From<RunState> for StoredRun {
             rollback: order.rollback,
             rollback_title: order.rollback_title,
             changes: order.changes,
-            hold: [HoldReason::Unconfirmed].into_iter().collect(),
             preview_basis: order.preview_basis,
             title: order.title,
             promotion: order.promotion,
@@ -126,7 +124,8 @@ impl From<RunState> for StoredRun {
             awaited: order.awaited,
             read: order.read,
             has_postponed_read: order.has_postponed_read,
-            goes_last: order.goes_last,
+            is_paused: order.is_paused,
+            plans_early: false,
             changed_outputs: order.changed_outputs,
             planned_after: order.planned_after,
         };
@@ -207,7 +206,7 @@ impl<R: AnyRequest> From<&Run<R>> for RunState {
                 awaited: progress.awaited,
                 read: progress.read,
                 has_postponed_read: progress.has_postponed_read,
-                goes_last: progress.goes_last,
+                is_paused: progress.is_paused,
                 changed_outputs: progress.changed_outputs,
                 planned_after: progress.planned_after,
             },

@@ -86,7 +86,7 @@ impl Deployment {
                     removal: None,
                     deletes: BTreeSet::new(),
                     creates: BTreeSet::from(["aws_sqs_queue".into()]),
-                    repeats_command: false,
+                    has_objection: false,
                     dependencies: Dependencies {
                         estates: BTreeSet::from([self.names[index - index % 10].clone()]),
                         outputs: UsedOutputs::Named(BTreeSet::from(["vpc_id".into()])),

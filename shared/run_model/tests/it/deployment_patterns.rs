@@ -89,7 +89,7 @@ fn defaults_get_the_environment_of_each_estate() {
 }
 
 #[test]
-fn a_stage_s_pattern_skips_read_only_estates() {
+fn a_stage_s_pattern_includes_read_only_estates() {
     let text = "[repositories.'github.com/acme/infra']\n\
         [estates.'app-{env}']\nrepository = 'github.com/acme/infra'\nenvironments = ['dev', 'test1', 'test2', 'live']\n\
         [[estate_defaults]]\nestates = ['*-dev', '*-test1']\nread_only = true\n";
@@ -100,6 +100,6 @@ fn a_stage_s_pattern_skips_read_only_estates() {
         let estates = deployment.earlier_estates(&name.to_owned().try_into().unwrap());
         estates.into_iter().map(String::from).collect()
     };
-    assert!(earlier("app-test2").is_empty());
-    assert_eq!(earlier("app-live"), ["app-test2"]);
+    assert_eq!(earlier("app-test2"), ["app-dev"]);
+    assert_eq!(earlier("app-live"), ["app-dev", "app-test1", "app-test2"]);
 }

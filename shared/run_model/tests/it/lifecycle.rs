@@ -1,12 +1,12 @@
 //! The rules of a run's lifecycle, checked in every state that any sequence of events can reach.
 
-use engine_model::environment::identifiers::{Principal, RunId};
+use engine_model::environment::identifiers::{PlanId, Principal, RunId};
 use run_model::artifact::ArtifactReference;
 use run_model::counts::PlanCounts;
-use run_model::reference::Outcome;
+use run_model::reference::{Outcome, PlanReference};
 use run_model::run::StoredRun;
 use run_model::run::lifecycle::{
-    Effect, Event, PlanResult, Stop, Transition, handle, pending_effect,
+    Effect, Event, PlanResult, Stop, Transition, Turn, handle, pending_effect,
 };
 use run_model::state::RunState;
 use run_model::status::Status;
@@ -35,8 +35,7 @@ fn deploy() -> StoredRun {
 }
 
 fn reported(outcome: Outcome, code: Option<&str>) -> Event {
-    let task_token = (outcome == Outcome::Waiting).then(|| "token".to_owned());
-    Event::Reported { outcome, code: code.map(str::to_owned), task_token }
+    Event::Reported { outcome, code: code.map(str::to_owned) }
 }
 
 fn cancelled() -> Event {
@@ -45,6 +44,16 @@ fn cancelled() -> Event {
 
 fn superseded() -> Event {
     Event::SupersededBy(RunId::from_stored("newer"))
+}
+
+fn waiting(needs_person: bool) -> Event {
+    Event::Placed(Turn::Waiting {
+        needs_person,
+        waiting_for: None,
+        stage: None,
+        is_paused: false,
+        is_planning: false,
+    })
 }
 
 fn after(events: &[Event]) -> Transition {
@@ -56,12 +65,22 @@ fn after(events: &[Event]) -> Transition {
 fn transitions() -> Vec<(StoredRun, Event, Transition)> {
     use Outcome::*;
     let planned = |result| Event::Planned { changes: PlanCounts::default(), result };
+    let plan = PlanReference {
+        id: PlanId::from_stored("p"),
+        plan_digest: "d".into(),
+        artifact: archive(),
+    };
     let mut events = vec![
         Event::Fetched(archive()),
         planned(PlanResult::Shown { has_changes: false }),
         planned(PlanResult::Rejected { code: "policy".into() }),
+        planned(PlanResult::Saved(plan)),
         Event::RenderingMissing,
-        Event::Approved,
+        Event::Planning,
+        Event::Placed(Turn::Planning),
+        waiting(false),
+        waiting(true),
+        Event::Placed(Turn::Admitted),
         Event::Validated,
         Event::ApplyBegan,
         Event::ApplyDeferred,
@@ -71,8 +90,7 @@ fn transitions() -> Vec<(StoredRun, Event, Transition)> {
         Event::NeverStarted,
         Event::Abandoned,
     ];
-    let outcomes =
-        [Waiting, Applied, Planned, Rejected, Declined, Superseded, TimedOut, Cancelled, Failed];
+    let outcomes = [Applied, Planned, Rejected, Declined, Superseded, TimedOut, Cancelled, Failed];
     events.extend(outcomes.map(|outcome| reported(outcome, None)));
     let mut found = Vec::new();
     let mut seen = BTreeSet::new();
@@ -108,7 +126,7 @@ fn every_transition_keeps_the_rules() {
             "an apply was stopped: {case:?}"
         );
         if enters(Status::Approved) {
-            assert_eq!(before.status(), Status::WaitingForApproval);
+            assert_eq!(event, Event::Placed(Turn::Admitted));
         }
         if enters(Status::Applied) {
             assert_eq!(event, reported(Outcome::Applied, None));
@@ -122,14 +140,15 @@ fn every_transition_keeps_the_rules() {
 
 #[test]
 fn stopping_a_run_ends_its_wait_or_starts_it() {
-    let waits = reported(Outcome::Waiting, None);
+    let mut waits = deploy();
+    waits.progress.task_token = Some("token".into());
     let wake = |stop| Some(Effect::Wake { task_token: "token".into(), stop });
-    assert_eq!(after(&[waits.clone(), cancelled()]).effect, wake(Stop::Cancelled));
-    assert_eq!(after(&[waits.clone(), superseded()]).effect, wake(Stop::Superseded));
+    assert_eq!(handle(waits.clone(), &cancelled()).effect, wake(Stop::Cancelled));
+    assert_eq!(handle(waits, &superseded()).effect, wake(Stop::Superseded));
     assert_eq!(after(&[cancelled()]).effect, Some(Effect::Start(deploy().reference())));
-    let approved = after(&[waits, Event::Approved, superseded()]);
-    assert!(!approved.state.is_stopped());
-    assert_eq!(approved.effect, None);
+    let applying = after(&[Event::ApplyBegan, superseded()]);
+    assert!(!applying.state.is_stopped());
+    assert_eq!(applying.effect, None);
 }
 
 #[test]

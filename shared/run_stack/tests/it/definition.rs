@@ -5,9 +5,11 @@ use crate::template::workers;
 use engine_model::environment::identifiers::{PlanId, RunId};
 use engine_model::record_format::key::EstateName;
 use run_control::dispatch::Request;
+use run_control::jobs::JobAnswer;
 use run_control::render::RenderInvocation;
 use run_control::window::WindowAnswer;
 use run_model::artifact::ArtifactReference;
+use run_model::reference::JobReference;
 use run_model::reference::{
     Answer, EstateReference, Invocation, Mode, Outcome, PlanReference, RunReference,
 };
@@ -22,7 +24,7 @@ use std::collections::BTreeSet;
 const REPORTS: [&str; 6] =
     ["Report", "ReportDrift", "Deliver", "CollectEvents", "Reconcile", "StartRuns"];
 /// The states in which the response of a trusted step selects the set of workers.
-const SELECTIONS: [&str; 2] = ["FetchAnswer", "RenderAnswer"];
+const SELECTIONS: [&str; 3] = ["FetchAnswer", "JobAnswer", "RenderAnswer"];
 /// The selectors of a stored message for a repository host.
 const DELIVERY_SELECTORS: [&str; 4] = [
     "$.delivery",
@@ -139,6 +141,7 @@ fn run(mode: Mode) -> RunReference {
             plan_digest: "d".repeat(64),
             artifact: artifact("network/plans/p"),
         }),
+        job: Some(JobReference { execution: "x".repeat(80), number: u64::MAX, is_early: true }),
     }
 }
 
@@ -147,6 +150,12 @@ fn every_state_is_reached_and_every_way_out_leads_through_the_report() {
     let states = states();
     let names: BTreeSet<String> = states.keys().cloned().collect();
     assert_eq!(reached(&states, "Begin", &[]), names);
+    // Only the trusted function that has read the board can end an execution without a report.
+    let mut states = states;
+    states["JobAnswer"]["Choices"]
+        .as_array_mut()
+        .unwrap()
+        .retain(|choice| choice["Next"] != "Done");
     for name in reached(&states, "Begin", &REPORTS) {
         assert!(!is_end(&states[&name]), "{name} ends without a report");
         let onwards = reached(&states, &name, &[]);
@@ -164,18 +173,11 @@ fn every_task_says_what_happens_when_it_fails_and_how_long_it_may_take() {
         if state["Type"] != "Task" && state["Type"] != "Map" {
             continue;
         }
-        let has_timeout =
-            state["TimeoutSeconds"].is_u64() || state["TimeoutSecondsPath"].is_string();
-        assert!(has_timeout || state["Type"] == "Map", "{name}");
+        assert!(state["TimeoutSeconds"].is_u64() || state["Type"] == "Map", "{name}");
         let catches = state["Catch"].as_array().unwrap_or_else(|| panic!("{name}"));
         let last = catches.last().unwrap();
         assert_eq!(last["ErrorEquals"], json!(["States.ALL"]), "{name}");
         assert!(state["Retry"].is_array(), "{name}");
-        // The wait for an approval is not retried after it times out.
-        if name == "WaitForApproval" {
-            let retried = state["Retry"].to_string();
-            assert!(!retried.contains("States."), "{retried}");
-        }
     }
 }
 
@@ -231,10 +233,7 @@ fn payloads_carry_references_alone() {
                 let delivers = ["Report", "Reply", "WaitForHost", "Deliver"].contains(&&*name);
                 // CodeBuild writes this message, before any code of a repository has run.
                 let is_refusal = name.ends_with("BuildRefused") && text == "$.error.Cause";
-                // It keeps only what `Report` has selected.
-                let keeps_report = name == "Overtaken" && text == "$.told";
                 let is_known = SELECTORS.contains(&text)
-                    || keeps_report
                     || is_refusal
                     || delivers && DELIVERY_SELECTORS.contains(&text);
                 assert!(is_known, "{name} hands on {text}");
@@ -265,8 +264,8 @@ fn chosen(state: &Value, answer: &impl serde::Serialize) -> String {
     let answer = serde_json::to_value(answer).unwrap();
     let choices = state["Choices"].as_array().unwrap();
     let matching = choices.iter().find(|choice| {
-        if choice["Variable"] == "$.apply_at_once" {
-            return answer.get("apply_at_once").is_some();
+        if choice["Variable"] == "$.run.mode" {
+            return choice["StringEquals"] == answer["run"]["mode"];
         }
         assert!(
             ["$.answer", "$.step.Payload.answer"].contains(&choice["Variable"].as_str().unwrap())
@@ -285,28 +284,27 @@ fn each_answer_leads_on() {
     let failed = Answer::Failed { run: run(), code: code() };
     let rejected = Answer::Rejected { run: run(), code: code() };
     let busy = Answer::Busy { run: run(), until: "2026-01-01T00:00:00Z".into() };
-    let approval_required = Answer::ApprovalRequired { run: run() };
     let nothing = Answer::NothingToDo { run: run() };
     let on = Answer::Continue { run: run() };
     for (choice, answer, leads_to) in [
-        ("FetchAnswer", &success, "OrderUnlessDrift"),
+        ("FetchAnswer", &success, "SelectPlan"),
+        ("FetchAnswer", &on, "Postponed"),
         ("FetchAnswer", &failed, "Failed"),
         ("PreviewAnswer", &success, "Render"),
         ("PreviewAnswer", &failed, "Render"),
-        ("RenderAnswer", &approval_required, "WaitForApproval"),
-        ("RenderAnswer", &success, "Validate"),
         ("RenderAnswer", &nothing, "NothingToDo"),
         ("RenderAnswer", &rejected, "Rejected"),
         ("RenderAnswer", &failed, "Failed"),
-        ("PlanAnswer", &approval_required, "Render"),
-        ("PlanAnswer", &success, "Render"),
-        ("PlanAnswer", &on, "CheckUpstream"),
-        ("UpstreamAnswer", &success, "PlanOrPreview"),
         ("RenderAnswer", &on, "CheckUpstream"),
+        ("UpstreamAnswer", &success, "Preview"),
         ("UpstreamAnswer", &failed, "StepFailed"),
-        ("PlanAnswer", &nothing, "NothingToDo"),
-        ("PlanAnswer", &rejected, "StepRejected"),
-        ("PlanAnswer", &failed, "StepFailed"),
+        ("PlanAnswer", &success, "Planned"),
+        ("PlanAnswer", &on, "Planned"),
+        ("PlanAnswer", &nothing, "Planned"),
+        ("PlanAnswer", &failed, "Planned"),
+        ("CheckAnswer", &nothing, "NothingToDo"),
+        ("CheckAnswer", &rejected, "StepRejected"),
+        ("CheckAnswer", &failed, "StepFailed"),
         ("ValidateAnswer", &success, "Apply"),
         ("ValidateAnswer", &busy, "WaitToValidate"),
         ("ValidateAnswer", &rejected, "StepRejected"),
@@ -317,7 +315,9 @@ fn each_answer_leads_on() {
         ("ApplyAnswer", &rejected, "StepRejected"),
         ("ApplyAnswer", &failed, "StepFailed"),
         // An unexpected response fails the run, so that the execution still reports.
-        ("FetchAnswer", &on, "Unexpected"),
+        ("FetchAnswer", &busy, "Unexpected"),
+        ("RenderAnswer", &success, "Unexpected"),
+        ("CheckAnswer", &success, "Unexpected"),
     ] {
         assert_eq!(chosen(&states[choice], answer), leads_to, "{choice}: {answer:?}");
     }
@@ -388,7 +388,7 @@ fn functions_understand_what_they_are_invoked_with() {
     }
     // Every outcome in the definition is a valid `Outcome`.
     for state in states.values() {
-        if state["Type"] == "Pass" && state["Next"] != "Deliver" {
+        if state["Type"] == "Pass" && state["Next"] == "Report" {
             let outcome = state["Parameters"]["outcome"].clone();
             serde_json::from_value::<Outcome>(outcome).unwrap();
         }
@@ -399,9 +399,6 @@ fn functions_understand_what_they_are_invoked_with() {
 fn assert_report_function_understands(name: &str, payload: &Value, filled: Value) {
     if filled.get("render").is_some() {
         serde_json::from_value::<RenderInvocation>(filled).unwrap();
-    } else if name == "RenderEarlyPlan" {
-        let request = serde_json::from_value(filled).unwrap();
-        assert!(matches!(request, Request::RenderEarly(_)), "{name}");
     } else if name == "AnnouncePreview" {
         let request = serde_json::from_value(filled).unwrap();
         assert!(matches!(request, Request::Announce(_)), "{name}");
@@ -423,22 +420,19 @@ fn assert_report_function_understands(name: &str, payload: &Value, filled: Value
 }
 
 #[test]
-fn the_wait_for_an_approval_takes_its_timeout_from_the_response_of_render() {
-    let answer = Answer::ApprovalRequired { run: run(Mode::Deploy) };
-    let response =
-        json!(run_control::dispatch::Response::AwaitApproval { answer, wait_seconds: 9 });
-    assert_eq!(
-        response,
-        json!({"answer": "approval_required", "run": run(Mode::Deploy), "wait_seconds": 9})
-    );
-    assert_eq!(states()["WaitForApproval"]["TimeoutSecondsPath"], "$.wait_seconds");
-}
-
-#[test]
-fn a_new_plan_skips_validate() {
-    let answer = Answer::Success { run: run(Mode::Deploy) };
-    let response = run_control::dispatch::Response::ApplyAtOnce { answer, apply_at_once: true };
-    assert_eq!(chosen(&states()["RenderAnswer"], &response), "Apply");
+fn each_job_leads_to_its_step() {
+    let run = || run(Mode::Deploy);
+    for (answer, leads_to) in [
+        (JobAnswer::Fetch { run: run() }, "Fetch"),
+        (JobAnswer::Plan { run: run() }, "SelectPlan"),
+        (JobAnswer::Validate { run: run() }, "Validate"),
+        (JobAnswer::Apply { run: run() }, "Apply"),
+        (JobAnswer::Ended { run: run(), outcome: Outcome::Declined, code: None }, "Report"),
+        (JobAnswer::AwaitsApproval { run: run() }, "Done"),
+        (JobAnswer::Done, "Done"),
+    ] {
+        assert_eq!(chosen(&states()["JobAnswer"], &answer), leads_to, "{answer:?}");
+    }
 }
 
 #[test]
@@ -461,12 +455,12 @@ fn a_function_that_runs_providers_cannot_redirect_its_execution() {
     }
     assert_eq!(states["PlanEarly"]["ResultPath"], "$.step");
     assert!(states["PlanEarly"].get("OutputPath").is_none());
-    // An early plan, and any failure of it, leads back to the wait.
-    let after_early_plan = reached(&states, "PlanEarly", &["WaitForUpstream"]);
-    assert_eq!(after_early_plan, ["PlanEarly".to_owned(), "RenderEarlyPlan".to_owned()].into());
-    let unrendered = reached(&states, "Begin", &["Render", "RenderEarlierPlan"]);
-    for name in ["WaitForApproval", "Validate", "Apply"] {
-        assert!(!unrendered.contains(name), "{name} is reached without a check of the origin");
+    // An early plan, and any failure of it, leads back to the board.
+    let after_early_plan = reached(&states, "PlanEarly", &["Planned"]);
+    assert_eq!(after_early_plan, ["NoEarlyPlan".to_owned(), "PlanEarly".to_owned()].into());
+    let unrendered = reached(&states, "Begin", &["BeginJob", "Planned"]);
+    for name in ["Validate", "Apply"] {
+        assert!(!unrendered.contains(name), "{name} is reached without the board's admission");
     }
 }
 

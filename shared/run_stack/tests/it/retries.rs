@@ -47,16 +47,16 @@ fn every_function_is_retried_if_lambda_fails_or_has_to_reactivate_it() {
 
 /// The steps of a run, with the seconds for which each occupies one concurrent execution.
 const STEPS: [(&str, u64); 10] = [
+    ("BeginJob", 1),
     ("Fetch", 5),
-    ("CheckUpstream", 1),
     ("PlanEarly", 120),
+    ("Planned", 1),
     ("Plan", 120),
-    ("Render", 1),
-    ("WaitForApproval", 1),
+    ("Planned", 1),
+    ("BeginJob", 1),
     ("Validate", 60),
     ("Apply", 180),
     ("Report", 1),
-    ("FollowUp", 1),
 ];
 
 #[derive(Clone, Default)]

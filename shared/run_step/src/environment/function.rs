@@ -309,7 +309,8 @@ impl FunctionEnvironment {
         settings.get_or_try_init(|| self.read_deployment()).await.cloned()
     }
 
-    async fn read_deployment(&self) -> Result<Arc<Deployment>, FunctionEnvironmentError> {
+    /// Reads the settings again, even if this invocation has them.
+    pub async fn read_deployment(&self) -> Result<Arc<Deployment>, FunctionEnvironmentError> {
         static PARSED: ParseCache<Arc<Deployment>> = ParseCache::new();
         let parse = |text: &str| Deployment::parse(text).map(Arc::new);
         Ok(PARSED.get_or_parse(&self.deployment_text().await?, parse)?)

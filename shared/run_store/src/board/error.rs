@@ -1,6 +1,17 @@
 //! Why the board cannot be read or changed.
 
 use records::StoreError;
+use values::remedy::PLUMB;
+
+impl From<BoardError> for crate::states::RunStateError {
+    fn from(error: BoardError) -> Self {
+        match error {
+            BoardError::Store(error) => Self::Store(error),
+            BoardError::Contended => Self::BoardContended,
+            other => Self::Board(other.to_string()),
+        }
+    }
+}
 
 /// Nothing may be applied after one of these, because only the board admits an apply.
 #[derive(Debug, thiserror::Error)]
@@ -15,11 +26,14 @@ pub enum BoardError {
     #[error("the deployment has no board yet; its next run creates one")]
     NotCreated,
     /// The deployment has had a board, which is gone.
-    #[error("the board in {location} is missing, so no apply starts; restore an earlier version")]
+    #[error(
+        "the board in {location} is missing, so no apply starts; restore it with \
+         `{PLUMB} restore-board`"
+    )]
     Missing { location: String },
     #[error(
-        "the board in {location} is damaged ({problem}), so no apply starts; restore an earlier \
-         version"
+        "the board in {location} is damaged ({problem}), so no apply starts; restore it with \
+         `{PLUMB} restore-board`"
     )]
     Damaged { location: String, problem: String },
     #[error(

@@ -18,7 +18,7 @@ const FORMAT: u32 = 1;
 const COMPRESSION: Compression = Compression::new(2);
 
 /// Data that coordinates the board's writers. No rule of the order depends on it.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Header {
     format: u32,
@@ -32,7 +32,7 @@ pub(super) struct Header {
     pub(super) starters: BTreeMap<String, String>,
 }
 
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Inbox {
     /// In milliseconds since the epoch. It also names the inbox's folder.

@@ -34,6 +34,20 @@ impl<'a> BoardStore<'a> {
         Current::read(self.states).await?.board()
     }
 
+    /// For a reader that decides nothing about the order. It gets an empty board in the place of one
+    /// that does not exist or cannot be used.
+    pub async fn read_or_empty(self) -> Result<Board, records::StoreError> {
+        match self.read().await {
+            Ok(board) => Ok(board),
+            Err(BoardError::Store(error)) => Err(error),
+            Err(BoardError::NotCreated) => Ok(Board::default()),
+            Err(error) => {
+                tracing::warn!(%error, "going on without the board");
+                Ok(Board::default())
+            }
+        }
+    }
+
     /// Notes the news in one decision, and returns once a stored board has it. Without other
     /// writers, that takes a read and a write, or only the read if the news changes nothing.
     ///
@@ -48,6 +62,17 @@ impl<'a> BoardStore<'a> {
         news: &'a [News],
     ) -> BoxFuture<'a, Result<Settled, BoardError>> {
         Box::pin(Submission::new(self.states, sender, news).run())
+    }
+
+    /// Like [`Self::submit`], for a caller that has just got `last` from it. Without other writers,
+    /// this takes only the write.
+    pub fn submit_after(
+        self,
+        last: Settled,
+        sender: &'a str,
+        news: &'a [News],
+    ) -> BoxFuture<'a, Result<Settled, BoardError>> {
+        Box::pin(Submission::new(self.states, sender, news).run_after(last))
     }
 
     /// Stores a deployment's first board, after [`BoardError::NotCreated`]. If another writer has
@@ -65,6 +90,11 @@ impl<'a> BoardStore<'a> {
     /// Replaces whatever is stored by an earlier version of the record, in which it notes
     /// [`News::Restored`]. The next submission gets all its jobs to start.
     pub async fn restore(self, earlier: &[u8]) -> Result<Board, BoardError> {
-        upkeep::restore(self.states, earlier).await
+        self.restore_from(upkeep::earlier_version(earlier)?).await
+    }
+
+    /// Like [`Self::restore`], with a board that was rebuilt from other records.
+    pub async fn restore_from(self, rebuilt: Board) -> Result<Board, BoardError> {
+        upkeep::restore(self.states, rebuilt).await
     }
 }

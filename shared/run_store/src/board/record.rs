@@ -12,7 +12,7 @@ use run_model::board::Board;
 pub(super) struct Current<'a> {
     states: &'a RunStates,
     content: Unpacked,
-    version: Version,
+    pub(super) version: Version,
 }
 
 impl<'a> Current<'a> {
@@ -44,7 +44,7 @@ impl<'a> Current<'a> {
 
     /// Writes the next version, unless another writer has.
     pub(super) async fn replace(&self, header: &Header, board: &Board) -> Result<(), BoardError> {
-        write(self.states, header, board, &self.version).await
+        write(self.states, header, board, &self.version).await.map(drop)
     }
 }
 
@@ -58,10 +58,9 @@ pub(super) async fn write(
     header: &Header,
     board: &Board,
     expected: &Version,
-) -> Result<(), BoardError> {
+) -> Result<Version, BoardError> {
     let body = pack(header, board)?;
-    states.store().put_if_version(&keys::board()?, body, expected).await?;
-    Ok(())
+    Ok(states.store().put_if_version(&keys::board()?, body, expected).await?)
 }
 
 fn unreadable(states: &RunStates, error: FormatError) -> BoardError {

@@ -10,10 +10,10 @@
 use super::error::BoardError;
 use super::format::{Header, Inbox};
 use super::inbox::new_ticket;
-use super::record::{Current, new_header};
+use super::record::{Current, new_header, write};
 use crate::states::RunStates;
 use bytes::Bytes;
-use records::Key;
+use records::{Key, Version};
 use run_model::board::{Board, Job, News};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -27,12 +27,14 @@ const FIRST_PAUSE: Duration = Duration::from_millis(400);
 const MAX_PAUSE: Duration = Duration::from_secs(2);
 
 /// A stored version of the board that has a writer's news.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Settled {
     pub board: Board,
     /// The jobs whose executions the caller must start. Its write may have had other writers' news
     /// too, so they can belong to any estate. An execution that carries on is not among them.
     pub to_start: Vec<Job>,
+    header: Header,
+    version: Version,
 }
 
 pub(super) struct Submission<'a> {
@@ -60,6 +62,25 @@ impl<'a> Submission<'a> {
             posted_to: None,
             last_turn: None,
         }
+    }
+
+    /// Saves the read if the board is still `last`. That may be old, so a conflict is no sign of a
+    /// burst, and neither does it show that news changes nothing.
+    pub(super) async fn run_after(self, last: Settled) -> Result<Settled, BoardError> {
+        if last.header.inbox.as_ref().is_some_and(|inbox| inbox.is_open(self.now())) {
+            return self.run().await;
+        }
+        let mut board = last.board.clone();
+        board.decide(self.news);
+        if board != last.board {
+            let header = self.next_header(&last.header, &board);
+            match write(self.states, &header, &board, &last.version).await {
+                Ok(version) => return Ok(self.settled(header, board, version)),
+                Err(BoardError::Store(error)) if error.is_conflict() => {}
+                Err(error) => tracing::warn!(%error, "retrying an update of the board"),
+            }
+        }
+        self.run().await
     }
 
     pub(super) async fn run(mut self) -> Result<Settled, BoardError> {
@@ -98,8 +119,12 @@ impl<'a> Submission<'a> {
         let current = Current::read(self.states).await?;
         let header = current.header();
         match &header.inbox {
-            Some(inbox) if inbox.noted.contains(&self.ticket) => {
-                Ok(Some(self.settled(header, current.board()?)))
+            // A caller without news need not wait for a burst to end.
+            Some(inbox)
+                if inbox.noted.contains(&self.ticket)
+                    || (self.news.is_empty() && inbox.is_open(self.now())) =>
+            {
+                Ok(Some(self.settled(header.clone(), current.board()?, current.version.clone())))
             }
             Some(inbox) if inbox.is_open(self.now()) => {
                 if self.posted_to != Some(inbox.opened) {
@@ -120,13 +145,16 @@ impl<'a> Submission<'a> {
         let mut board = before.clone();
         board.decide(self.news);
         let mut header = self.next_header(current.header(), &board);
-        if board == before && header.starters == current.header().starters {
-            return Ok(self.settled(&header, board));
+        // An earlier attempt may have had a turn. If its write arrived after this one has returned,
+        // this sender would never start its jobs. Closing the inbox makes that write fail.
+        let has_inbox = current.header().inbox.is_some();
+        if !has_inbox && board == before && header.starters == current.header().starters {
+            return Ok(self.settled(current.header().clone(), board, current.version.clone()));
         }
         if self.has_lost {
             header.inbox = Some(Inbox { opened: header.written, noted: BTreeSet::new() });
         }
-        self.write(current, &header, board).await
+        self.write(current, header, board).await
     }
 
     async fn take_turn(&mut self, turn: Key) -> Result<bool, BoardError> {
@@ -157,7 +185,7 @@ impl<'a> Submission<'a> {
             inbox.noted.insert(self.ticket.clone());
             header.inbox = Some(inbox);
         }
-        self.write(current, &header, board).await
+        self.write(current, header, board).await
     }
 
     /// Makes this sender the starter of each execution that has none. That is stored, so that the
@@ -176,19 +204,19 @@ impl<'a> Submission<'a> {
     async fn write(
         &mut self,
         current: &Current<'_>,
-        header: &Header,
+        header: Header,
         board: Board,
     ) -> Result<Settled, BoardError> {
-        let result = current.replace(header, &board).await;
+        let result = write(self.states, &header, &board, &current.version).await;
         self.has_lost |= result.is_err();
-        result.map(|()| self.settled(header, board))
+        result.map(|version| self.settled(header, board, version))
     }
 
-    fn settled(&self, header: &Header, board: Board) -> Settled {
+    fn settled(&self, header: Header, board: Board, version: Version) -> Settled {
         let mut to_start = board.jobs();
         to_start
             .retain(|job| header.starters.get(&job.execution).is_some_and(|s| s == self.sender));
-        Settled { board, to_start }
+        Settled { board, to_start, header, version }
     }
 
     fn now(&self) -> i64 {

@@ -52,16 +52,23 @@ pub(super) async fn renew(states: &RunStates) -> Result<(), BoardError> {
     Ok(())
 }
 
-pub(super) async fn restore(states: &RunStates, earlier: &[u8]) -> Result<Board, BoardError> {
+pub(super) fn earlier_version(body: &[u8]) -> Result<Board, BoardError> {
     let refused = |error: FormatError| BoardError::NotRestorable { problem: error.to_string() };
-    let mut board = Unpacked::new(earlier).and_then(|record| record.board()).map_err(refused)?;
+    Unpacked::new(body).and_then(|record| record.board()).map_err(refused)
+}
+
+pub(super) async fn restore(states: &RunStates, mut board: Board) -> Result<Board, BoardError> {
     let microseconds = states.clock().now().as_microsecond().unsigned_abs();
+    if u64::from(board.clock()) >= microseconds {
+        // Such a board would ignore the news, and keep its approvals.
+        return Err(BoardError::NotRestorable { problem: "it is from the future".to_owned() });
+    }
     board.decide([&News::Restored { microseconds }]);
     let present = states.store().get(&keys::board()?).await?;
     let version = present.map(|record| record.version).unwrap_or_default();
     match write(states, &new_header(states), &board, &version).await {
         Err(BoardError::Store(StoreError::Conflict { .. })) => return Err(BoardError::Contended),
-        result => result?,
+        result => drop(result?),
     }
     mark(states, &Version::absent()).await?;
     Ok(board)
@@ -74,9 +81,9 @@ async fn mark(states: &RunStates, expected: &Version) -> Result<(), BoardError> 
 }
 
 /// For a write whose purpose another writer's serves as well.
-fn unless_beaten(result: Result<(), BoardError>) -> Result<(), BoardError> {
+fn unless_beaten<T>(result: Result<T, BoardError>) -> Result<(), BoardError> {
     match result {
         Err(BoardError::Store(StoreError::Conflict { .. })) => Ok(()),
-        result => result,
+        result => result.map(drop),
     }
 }

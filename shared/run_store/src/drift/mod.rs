@@ -12,10 +12,12 @@ pub use record::{Check, FindingsRecord, Transitions};
 pub use revert_plan::objections;
 pub use reverts::{LIMIT, revert_id};
 
+use crate::board::BoardStore;
 use crate::states::{RunStateError, RunStates};
 use crate::{document, keys};
 use engine_model::environment::identifiers::RunId;
 use records::Version;
+use run_model::board::{Kind, View};
 use run_model::deployment::Deployment;
 use run_model::reference::EstateReference;
 use views::findings::{Acknowledgement, Finding};
@@ -54,17 +56,17 @@ impl RunStates {
         estate: &EstateReference,
         check: &Check,
     ) -> Result<bool, RunStateError> {
-        let Some(ledger) = self.stored_ledger(estate).await? else { return Ok(false) };
-        if ledger.is_rolled_back_now() {
+        let (board, record) =
+            futures::join!(BoardStore::new(self).read_or_empty(), self.estate_record(estate));
+        let board = board?;
+        if board.rollback_target(estate).is_some() {
             return Ok(true);
         }
-        let runs: Vec<&RunId> = ledger
-            .runs()
-            .iter()
-            .filter(|open| open.applies_branch() || open.is_live_rollback())
-            .map(|open| &open.run)
-            .chain(ledger.applied().map(|applied| &applied.run))
-            .collect();
+        let view = View::new(&board);
+        let mut runs = view.estate(estate).map(|facts| facts.runs).unwrap_or_default();
+        runs.retain(|run| view.run(estate, run).is_some_and(|run| run.kind == Kind::Full));
+        let record = record?;
+        runs.extend(record.applied.last().map(|applied| &applied.run));
         for run in runs {
             match self.stored_run(estate, run).await {
                 Ok(run) if !run.status().is_final() || run.progress.updated > check.began() => {

@@ -126,8 +126,8 @@ table! {
         fn recent_event_checks(estate: &Estate) -> String = "{estate}/recent/events/";
         fn recent_event_check(estate: &Estate, rank: &dyn Display, run: &RunId) -> Key = "{estate}/recent/events/{rank}-{run}";
     }
-    "runs/*/paths" read [fetch] {
-        /// Only the upgrade of a ledger reads this key.
+    "runs/*/paths" {
+        /// Only the conversion of ledgers reads this key.
         fn legacy_used_paths(estate: &Estate) -> Key = "{estate}/paths";
     }
     "runs/~origins/*" read [fetch preview plan validate apply] write [api fetch report] {
@@ -137,9 +137,11 @@ table! {
     "runs/~commits/*" read [fetch] write [fetch] {
         expiry = rule("DownloadLeases").days(14);
         fn download_lease(digest: &dyn Display) -> Key = "~commits/{digest}";
+        fn links(id: &str) -> Key = "~commits/links/{id}.json";
+    }
+    "runs/~commits/refs/*" write [report] {
         /// The latest lookup of a branch or tag.
         fn ref_lookup(id: &str) -> Key = "~commits/refs/{id}.json";
-        fn links(id: &str) -> Key = "~commits/links/{id}.json";
     }
     // These vouch for objects below providers/, so they are out of reach of anyone who may upload
     // packages.
@@ -178,22 +180,26 @@ table! {
 
     // No function that runs providers may write below ~ledger, because approvals depend on these
     // records.
-    "runs/~ledger/estates/*" read [fetch] write [api fetch report] {
+    "runs/~ledger/estates/*" {
+        /// Only the conversion to the board reads ledgers.
         fn ledgers() -> String = "~ledger/estates/";
         fn ledger(estate: &Estate) -> Key = "~ledger/estates/{estate}.json";
+    }
+    "runs/~ledger/records/*" read [fetch] write [api fetch report] {
+        fn estate_records() -> String = "~ledger/records/";
+        fn estate_record(estate: &Estate) -> Key = "~ledger/records/{estate}.json";
     }
     "runs/~ledger/paths/*" read [fetch] write [fetch report] {
         fn all_used_paths() -> String = "~ledger/paths/";
         fn used_paths(estate: &Estate) -> Key = "~ledger/paths/{estate}.json";
     }
-    "runs/~ledger/edits/*" read [fetch] write [fetch] {
+    "runs/~ledger/edits/*" write [report] {
         fn last_edit(id: &str) -> Key = "~ledger/edits/{id}.json";
     }
     "runs/~ledger/branches/*" read [fetch] write [api fetch report] {
         fn branch_log(id: &str) -> Key = "~ledger/branches/logs/{id}.json";
-        /// Only the upgrade of a branch's log reads this key and the next.
+        /// Only the upgrade of a branch's log reads this key.
         fn branch_progress(id: &str) -> Key = "~ledger/branches/{id}.json";
-        fn compared_estates(id: &str) -> Key = "~ledger/branches/estates/{id}.json";
         /// The pushes to a pull request's branch.
         fn pushes(id: &str) -> Key = "~ledger/branches/pulls/{id}.json";
     }
@@ -201,10 +207,7 @@ table! {
         fn pull_request(id: &str) -> Key = "~ledger/pulls/{id}.json";
     }
     "runs/~ledger/caches/*" write [api report] {
-        fn ledgers_cache() -> Key = "~ledger/caches/ledgers-4.json";
-        /// The turn to update the cached ledgers of one list of estates.
-        fn ledgers_cache_turn(id: &str) -> Key = "~ledger/caches/turns/{id}.json";
-        fn ledger_views_cache() -> Key = "~ledger/caches/views.json";
+        fn estate_records_cache() -> Key = "~ledger/caches/records.json";
         fn used_paths_cache() -> Key = "~ledger/caches/paths.json";
     }
 
@@ -214,12 +217,11 @@ table! {
         fn waiting_runs(upstream: &RunId) -> String = "~order/waiting/{upstream}/";
         fn waiting_run(upstream: &RunId, run: &RunId) -> Key = "~order/waiting/{upstream}/{run}.json";
     }
-    // The upgrade of a ledger reads here whether the estate was destroyed, and `fetch` may be the
-    // first to upgrade it.
-    "runs/~order/estates/*" read [fetch] {
+    // Only the conversion to the board reads these two.
+    "runs/~order/estates/*" {
         fn estate_order(estate: &Estate) -> Key = "~order/estates/{estate}.json";
     }
-    "runs/~order/graph" read [fetch] write [fetch] {
+    "runs/~order/graph" {
         fn dependency_graph() -> Key = "~order/graph";
     }
     "runs/~order/proposals/*" read [fetch] write [fetch] {
@@ -251,6 +253,8 @@ table! {
     // pull request or a channel.
     "runs/~hosts/*" write [report] {
         fn deployment_id() -> Key = "~hosts/deployment.json";
+        /// The statuses of commits that the scheduled check has last seen on the board.
+        fn seen_statuses() -> Key = "~hosts/statuses.json";
         /// A copy of what the host has said about a merged pull request.
         fn host_lookup(id: &str) -> Key = "~hosts/lookups/{id}.json";
         fn slots(subject: &str) -> String = "~hosts/{subject}/";

@@ -48,6 +48,7 @@ impl RunStates {
     pub(crate) async fn index_change(&self, before: Status, state: &StoredRun) {
         let is_listed = match state.status() {
             Status::Fetched | Status::Approved => state.status() != before,
+            Status::Planned => before == Status::WaitingForApproval,
             status => status == Status::WaitingForApproval || status.is_final(),
         };
         if is_listed && (!state.unverified_request().kind().is_check() || state.status().is_final())

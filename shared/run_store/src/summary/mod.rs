@@ -19,7 +19,6 @@ pub use budget::ReadBudget;
 pub use cache::SummaryCache;
 pub use rollout_name::RolloutName;
 
-use crate::tally::applied_earlier;
 use engine_model::environment::identifiers::RunId;
 use run_model::author::{Author, short_name};
 use run_model::codes::{NOT_ENABLED, UNTOUCHED};
@@ -102,16 +101,15 @@ impl RunSummary {
         let request = state.unverified_request();
         let (changes, record_changes) = PlanCounts::split(state.progress.changes);
         let is_waiting = state.status() == Status::WaitingForApproval;
+        let applied = request.changes.iter().filter(|_| state.status().is_success());
+        let carried = applied.flat_map(|changes| &changes.carried);
         RunSummary {
             run: state.id.clone(),
             mode: request.mode(),
             headline: Some(headline(request)),
             subject: subject(request),
             was_passed_over: state.was_passed_over(),
-            carried: applied_earlier(state)
-                .take(EARLIER)
-                .map(|commit| commit.sha.clone())
-                .collect(),
+            carried: carried.take(EARLIER).map(|commit| commit.sha.clone()).collect(),
             is_in_rollout: request.kind().applies()
                 && request.options.is_empty()
                 && request.rollback.is_none(),
@@ -140,7 +138,8 @@ impl RunSummary {
 
     /// It names no other estate, because the reader of a list may not be allowed to read that one.
     pub fn plain_status(&self) -> PlainStatus {
-        let is_queued = self.waits_for_upstream && self.status == Status::Fetched;
+        let is_queued =
+            self.waits_for_upstream && matches!(self.status, Status::Fetched | Status::Planned);
         let detail = StatusDetail {
             is_drift_check: self.mode == Mode::Drift,
             code: self.code.as_deref(),

@@ -42,8 +42,7 @@ impl TrialStores {
             keys::findings,
             keys::inventory,
             keys::catalog_names,
-            keys::ledger,
-            keys::estate_order,
+            keys::estate_record,
             keys::summary,
         ] {
             prefixes.push(document(&estate)?.into());

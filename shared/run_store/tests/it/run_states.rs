@@ -8,6 +8,7 @@ use records::testing::{Answer, ObservedStore, Write};
 use run_model::approvers::{Occasion, Refusal};
 use run_model::artifact::ArtifactReference;
 use run_model::author::Author;
+use run_model::board::{Board, View};
 use run_model::deployment::Deployment;
 use run_model::kind::RunKind;
 use run_model::reference::{EstateReference, PlanReference};
@@ -253,7 +254,10 @@ async fn approve(
     let deployment = Deployment::parse(DEPLOYMENT).unwrap();
     let state = states.verify(state.clone()).await?;
     approval::waiting_plan(&state, DIGEST)?;
-    approval::check(states, &deployment, &state, principal, Occasion::Waiting).await.map(drop)
+    let board = Board::default();
+    approval::check(states, &deployment, &View::new(&board), &state, principal, Occasion::Waiting)
+        .await
+        .map(drop)
 }
 
 #[tokio::test]
@@ -291,48 +295,6 @@ async fn who_wrote_a_commit_that_somebody_else_pushed_does_not_approve_it() {
         panic!("{refused:?}")
     };
     assert_eq!(author, "ADA");
-}
-
-#[tokio::test]
-async fn nor_who_wrote_what_an_older_push_brought_and_nobody_has_applied() {
-    let by = |login: &str| Author::Login(login.to_owned());
-    for (ended, refused) in [
-        (Status::Superseded, true),
-        (Status::Failed, true),
-        (Status::Declined, true),
-        (Status::Applied, false),
-        (Status::NothingToDo, false),
-    ] {
-        let (states, clock) = states();
-        let (older, _) = begin(&states, new("r0", "network", by("ada"))).await.unwrap();
-        let end = |state: &mut StoredRun| forge_status(state, ended);
-        states.change_run(&older.estate, &older.id, end).await.unwrap();
-        // Neither a drift check nor a run of another branch adds authors.
-        clock.advance(60);
-        let mut drift = new("drift", "network", Author::Schedule);
-        drift.kind = RunKind::ScheduledCheck;
-        let (drift, _) = begin(&states, drift).await.unwrap();
-        let looked = |state: &mut StoredRun| forge_status(state, Status::NothingToDo);
-        states.change_run(&drift.estate, &drift.id, looked).await.unwrap();
-        let mut elsewhere = new("elsewhere", "network", by("ada"));
-        let RunSource::Commit(commit) = &mut elsewhere.source else { panic!("no commit") };
-        commit.branch = "feature".into();
-        begin(&states, elsewhere).await.unwrap();
-        clock.advance(60);
-        let state = waiting(&states, "network", by("grace")).await;
-        // A newer push is not part of this run's plan.
-        clock.advance(60);
-        begin(&states, new("r2", "network", by("ada"))).await.unwrap();
-        let decided = approve(&states, &state, &ada()).await;
-        if refused {
-            assert!(
-                matches!(decided, Err(ApprovalError::Refused(Refusal::OwnChange { .. }))),
-                "{ended}"
-            );
-        } else {
-            assert!(decided.is_ok(), "{ended}: {decided:?}");
-        }
-    }
 }
 
 #[tokio::test]

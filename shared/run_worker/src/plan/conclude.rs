@@ -125,7 +125,7 @@ pub(super) async fn conclude(
             let check = drift_check::conclude(step, deployment, context, &saved, None, output);
             return Box::pin(check).await;
         }
-        _ if is_stored => return store(step, deployment, saved, changes, written, output).await,
+        _ if is_stored => return store(step, saved, changes, written, output).await,
         _ => (PlanResult::Shown { has_changes }, Answer::NothingToDo { run }),
     };
     let output = show(step, &saved, output).await?;
@@ -167,7 +167,6 @@ fn with_verdicts(
 /// Signs and stores a plan, with the files that planning has written.
 async fn store(
     step: &mut Step<'_>,
-    deployment: &Deployment,
     mut saved: SavedPlan,
     changes: PlanCounts,
     written: Option<BundleFiles>,
@@ -185,12 +184,7 @@ async fn store(
     let plan = PlanReference { id, plan_digest: encoded.digest.to_string(), artifact };
     step.run.plan = Some(plan.clone());
     step.advance(output, Event::Planned { changes, result: PlanResult::Saved(plan) }).await?;
-    let run = step.run.clone();
-    Ok(if step.origin()?.needs_approval(deployment.approvals(&run.estate.0)) {
-        Answer::ApprovalRequired { run }
-    } else {
-        Answer::Success { run }
-    })
+    Ok(Answer::Success { run: step.run.clone() })
 }
 
 /// Outputs a plan that will not be stored. A preview's or early plan goes into the step's result

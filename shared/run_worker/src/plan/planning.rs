@@ -2,7 +2,7 @@
 
 use super::prepare::Prepared;
 use super::purpose::Purpose;
-use super::{removals, usage};
+use super::usage;
 use crate::apply_overlap::overlaps_apply;
 use crate::live_log::LiveLog;
 use crate::long_runner::refuse_interrupted;
@@ -81,9 +81,6 @@ pub(super) async fn plan(
     }
     let mut outcome = outcome?;
     dependencies::record_postponed_read(step, outcome.plan()).await?;
-    if !outcome.diagnostics.has_errors() && removals::record(step, outcome.plan()).await? {
-        return Ok(Break(Answer::Continue { run: step.run.clone() }));
-    }
     if kind == RunKind::EventCheck && Box::pin(overlaps_apply(context, &outcome.saved)).await? {
         let text = "An apply ran during this check, so the check will be repeated.";
         return step.failed(SUPERSEDED, StepOutput::default().line(text)).await.map(Break);
@@ -187,7 +184,7 @@ async fn request(
 }
 
 /// The run's commit. Its ancestors are left out: any other commit of the branch that is applied
-/// meanwhile makes the plan stale, and the ledger decides what is a rollback.
+/// meanwhile makes the plan stale, and the board decides what is a rollback.
 fn planned_commit(step: &Step<'_>) -> Option<PlannedCommit> {
     let Commit { repository, sha, branch, .. } = step.state.request.commit.clone()?;
     let commit = SourceCommit {

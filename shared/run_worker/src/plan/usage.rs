@@ -21,7 +21,7 @@ pub(super) async fn store(
     usage.paths.merge(used_paths::for_configuration(&checkout.bundle, &source.configuration));
     // A variable that the request sets may select another file than later plans read.
     usage.is_complete &=
-        step.state.scope().is_full() && step.state.request.options.variables.is_empty();
+        !step.state.request.options.is_partial() && step.state.request.options.variables.is_empty();
     match (&step.draft, step.run.mode) {
         _ if step.state.commit().is_none() => {}
         (Some(draft), Mode::Plan) => draft.lock().0.usage = usage,

@@ -89,16 +89,12 @@ async fn asked(script: &Script) -> String {
 
 /// Asserts that no function was skipped or repeated.
 fn done_once(script: &Script, lost: u64) {
-    for (function, times) in [
-        ("FetchFunction", 1),
-        ("PlanFunction", 1),
-        ("ValidateFunction", 1),
-        ("ApplyFunction", 1),
-        ("ReportFunction", 2),
-    ] {
+    for (function, times) in
+        [("FetchFunction", 1), ("order check", 2), ("PreviewFunction", 1), ("ReportFunction", 2)]
+    {
         assert_eq!(script.times(function), times, "{function}, at the write {lost}");
     }
-    assert_eq!(script.last("ReportFunction")["outcome"], "applied", "at the write {lost}");
+    assert_eq!(script.last("ReportFunction")["outcome"], "planned", "at the write {lost}");
     assert_eq!(script.announced.lock().unwrap().len(), 1, "at the write {lost}");
 }
 
@@ -122,9 +118,9 @@ async fn a_write_of_which_nobody_hears_is_neither_lost_nor_repeated() {
         let store: Arc<dyn RecordStore> = Arc::new(ObservedStore::new(MemoryStore::new(), answer));
         let script = asking(answers("success"));
         let executions = executions(&store, &script, 1);
-        if executions.start("r1", &input("deploy")).await.is_err() {
+        if executions.start("r1", &input("plan")).await.is_err() {
             // Retry, as a repository host does if a webhook gets no response.
-            executions.start("r1", &input("deploy")).await.unwrap();
+            executions.start("r1", &input("plan")).await.unwrap();
         }
         answered(&executions, &script).await;
         over(&store).await;
@@ -154,7 +150,7 @@ fn a_process_that_is_killed_at_any_write_is_gone_on_with() {
         first.run(async {
             let executions = executions(&observed, &script, 1);
             let work = async {
-                executions.start("r1", &input("deploy")).await.unwrap();
+                executions.start("r1", &input("plan")).await.unwrap();
                 answered(&executions, &script).await;
                 over(&observed).await;
             };
@@ -183,7 +179,7 @@ fn a_task_that_the_definition_no_longer_has_is_the_end() {
     let first = KillableRuntime::new();
     first.run(async {
         let process = process(&store, &script, stopped_clock());
-        process.executions.start("r1", &input("deploy")).await.unwrap();
+        process.executions.start("r1", &input("plan")).await.unwrap();
         script.invocation_signal.notified().await;
     });
     first.kill();
@@ -204,10 +200,10 @@ fn a_task_that_the_definition_no_longer_has_is_the_end() {
     assert_eq!(script.times("FetchFunction"), 1);
 }
 
-/// A run whose approval arrives before the invocation that requests it has returned.
+/// A preview whose wake-up arrives before the invocation that requests it has returned.
 async fn answered_early(store: &Arc<dyn RecordStore>, script: &Arc<Script>) -> Process {
     let process = process(store, script, stopped_clock());
-    process.executions.start("r1", &input("deploy")).await.unwrap();
+    process.executions.start("r1", &input("plan")).await.unwrap();
     while script.times("ReportFunction") == 0 {
         let _ =
             tokio::time::timeout(Duration::from_millis(50), script.invocation_signal.notified())
@@ -220,9 +216,8 @@ async fn answered_early(store: &Arc<dyn RecordStore>, script: &Arc<Script>) -> P
 fn asking(asks: Behaviour) -> Arc<Script> {
     Script::new(&[
         ("FetchFunction", &[answers("success")]),
-        ("PlanFunction", &[answers("approval_required")]),
-        ("ValidateFunction", &[answers("success")]),
-        ("ApplyFunction", &[answers("success")]),
+        ("order check", &[answers("waiting"), answers("success")]),
+        ("PreviewFunction", &[answers("nothing_to_do")]),
         ("ReportFunction", &[asks, answers("success")]),
     ])
 }
@@ -344,7 +339,7 @@ async fn an_execution_that_cannot_be_read_keeps_all_from_being_begun() {
     let script = asking(answers("success"));
     let first = process(&store, &script, stopped_clock());
     first.executions.stop().await;
-    first.executions.start("r1", &input("deploy")).await.unwrap();
+    first.executions.start("r1", &input("plan")).await.unwrap();
     store.put_if_absent(&Key::new("r2").unwrap(), "{}".into()).await.unwrap();
     let second = process(&store, &script, stopped_clock());
     let error = second.executions.resume().await.unwrap_err().to_string();

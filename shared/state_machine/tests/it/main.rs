@@ -109,9 +109,12 @@ impl Script {
 /// which the payload distinguishes.
 fn job(function: String, payload: &Value) -> String {
     match payload["order"].as_str() {
+        Some("wait") => function,
         Some(order) => format!("order {order}"),
+        None if payload.get("begin").is_some() => "begin".to_owned(),
+        None if payload.get("planned").is_some() => "planned".to_owned(),
+        None if payload.get("announce").is_some() => "announce".to_owned(),
         None if payload.get("delivery").is_some() => "delivery".to_owned(),
-        None if payload.get("render_early").is_some() => "render early".to_owned(),
         None if payload.get("early").is_some() => "plan early".to_owned(),
         None if payload.get("refusal").is_some() => "refusal".to_owned(),
         None if payload.get("window").is_some() => "window".to_owned(),
@@ -119,6 +122,28 @@ fn job(function: String, payload: &Value) -> String {
         None if payload.get("start_runs").is_some() => "start runs".to_owned(),
         None => function,
     }
+}
+
+fn run_of(payload: &Value) -> Value {
+    let fields = ["run", "begin", "planned", "render"];
+    fields.iter().find_map(|field| payload.get(field)).cloned().unwrap_or_default()
+}
+
+/// What `report` responds if nothing makes a run wait.
+fn usual_response(job: &str, payload: &Value) -> Option<Value> {
+    let run = run_of(payload);
+    let response = &payload["response"];
+    let (answer, outcome) = match (job, response["answer"].as_str()) {
+        ("order check" | "announce", _) => ("success", None),
+        ("begin", _) if run["mode"] == "apply" => ("validate", None),
+        ("begin", _) => ("fetch", None),
+        ("planned", Some("success")) => ("validate", None),
+        ("planned", Some("continue")) => ("plan", None),
+        ("planned", Some("nothing_to_do")) => ("ended", Some("planned")),
+        ("planned", outcome) => ("ended", outcome),
+        _ => return None,
+    };
+    Some(json!({"answer": answer, "run": run, "outcome": outcome, "code": response["code"]}))
 }
 
 #[async_trait]
@@ -140,12 +165,13 @@ impl Resources for Script {
             let response = &payload["response"];
             let answer = response["answer"].as_str().unwrap_or("success");
             let code = &response["code"];
-            let wait = &response["wait_seconds"];
-            return Ok(json!({"answer": answer, "code": code, "wait_seconds": wait, "run": run}));
+            return Ok(json!({"answer": answer, "code": code, "run": run}));
         }
         let function = job(function, &payload);
-        if payload.get("order").is_some() && !self.does.lock().unwrap().contains_key(&*function) {
-            return Ok(json!({"answer": "success"}));
+        if !self.does.lock().unwrap().contains_key(&*function)
+            && let Some(response) = usual_response(&function, &payload)
+        {
+            return Ok(response);
         }
         self.invoked.lock().unwrap().push((function.clone(), payload.clone()));
         let does = {
@@ -157,7 +183,7 @@ impl Resources for Script {
         match does.unwrap() {
             Behaviour::Answers(mut answer) => {
                 if answer.get("run").is_none() {
-                    answer["run"] = payload["run"].clone();
+                    answer["run"] = run_of(&payload);
                 }
                 Ok(answer)
             }
@@ -284,41 +310,20 @@ impl KillableRuntime {
     }
 }
 
-#[tokio::test]
-async fn a_run_waits_as_long_as_its_input_says_or_a_day_if_an_earlier_release_stored_it() {
-    const DAY: i64 = 24 * 60 * 60;
-    for (wait_seconds, expected) in [(Some(2 * DAY), 2 * DAY), (None, DAY)] {
-        let waits = json!({"answer": "approval_required", "wait_seconds": wait_seconds});
-        let script = Script::new(&[
-            ("FetchFunction", &[answers("success")]),
-            ("PlanFunction", &[Behaviour::Answers(waits)]),
-            ("ReportFunction", &[answers("success")]),
-        ]);
-        let clock = fast_forward_clock();
-        let process = process(&store(), &script, clock.clone());
-        process.executions.start("r1", &input("deploy")).await.unwrap();
-        process.visited.reached(&["TimedOut"]).await;
-        let waited = clock.now().as_second() - BEGIN;
-        assert!((expected..expected + DAY / 24).contains(&waited), "{waited}");
-        process.executions.stop().await;
-    }
-}
-
 #[test]
 fn a_run_that_waits_waits_for_the_next_process_too() {
     let store = store();
     let script = Script::new(&[
         ("FetchFunction", &[answers("success")]),
-        ("PlanFunction", &[answers("approval_required")]),
-        ("ValidateFunction", &[answers("success")]),
-        ("ApplyFunction", &[answers("success")]),
+        ("order check", &[answers("waiting"), answers("success")]),
+        ("PreviewFunction", &[answers("nothing_to_do")]),
         ("ReportFunction", &[answers("success")]),
     ]);
     let first = KillableRuntime::new();
     first.run(async {
         let process = process(&store, &script, stopped_clock());
-        process.executions.start("r1", &input("deploy")).await.unwrap();
-        process.visited.reached(&["WaitForApproval"]).await;
+        process.executions.start("r1", &input("plan")).await.unwrap();
+        process.visited.reached(&["WaitForUpstream"]).await;
         while script.times("ReportFunction") == 0 {
             script.invocation_signal.notified().await;
         }
@@ -340,7 +345,7 @@ fn a_run_that_waits_waits_for_the_next_process_too() {
         let process = process(&store, &script, stopped_clock());
         assert_eq!(process.executions.resume().await.unwrap(), 1);
         // Starting an execution with a used name does nothing.
-        process.executions.start("r1", &input("deploy")).await.unwrap();
+        process.executions.start("r1", &input("plan")).await.unwrap();
         process.executions.succeed(&token(&script)).await.unwrap();
         process.visited.reached(&["Done"]).await;
         assert_eq!(script.times("FetchFunction"), 1);

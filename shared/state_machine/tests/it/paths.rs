@@ -9,34 +9,33 @@ use state_machine::executions::{ExecutionError, Executions};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// A user's response to a run that waits for approval.
+/// What ends the wait of a preview.
 #[derive(Clone, Copy)]
-enum Person {
-    IsNotAsked,
-    Approves,
+enum Wait {
+    None,
+    IsWoken,
     Ends(&'static str),
-    IsAway,
+    TimesOut,
 }
 
 /// Drives a run to its end. Returns the states that were entered, and its outcome.
-async fn run_to_end(mode: &str, script: &Arc<Script>, person: Person) -> (Vec<String>, Value) {
+async fn run_to_end(mode: &str, script: &Arc<Script>, wait: Wait) -> (Vec<String>, Value) {
     let store = store();
-    let clock = match person {
-        // Stop the clock, so that the approval does not time out.
-        Person::Approves | Person::Ends(_) => stopped_clock(),
-        Person::IsNotAsked | Person::IsAway => fast_forward_clock(),
+    let clock = match wait {
+        // Stop the clock, so that the wait does not time out.
+        Wait::IsWoken | Wait::Ends(_) => stopped_clock(),
+        Wait::None | Wait::TimesOut => fast_forward_clock(),
     };
     let process = process(&store, script, clock);
     process.executions.start("r1", &input(mode)).await.unwrap();
-    if let Person::Approves | Person::Ends(_) = person {
-        process.visited.reached(&["WaitForApproval"]).await;
-        script.invocation_signal.notified().await;
+    if let Wait::IsWoken | Wait::Ends(_) = wait {
+        process.visited.reached(&["WaitForUpstream"]).await;
         while script.times("ReportFunction") == 0 {
             script.invocation_signal.notified().await;
         }
         let token = token(script);
-        match person {
-            Person::Ends(error) => process.executions.fail(&token, error).await.unwrap(),
+        match wait {
+            Wait::Ends(error) => process.executions.fail(&token, error).await.unwrap(),
             _ => process.executions.succeed(&token).await.unwrap(),
         }
         let again = process.executions.succeed(&token).await;
@@ -51,8 +50,8 @@ fn fine() -> Behaviour {
     answers("success")
 }
 
-fn needs_approval() -> Behaviour {
-    answers("approval_required")
+fn waits_once() -> (&'static str, Vec<Behaviour>) {
+    ("order check", vec![answers("waiting"), fine()])
 }
 
 fn with_code(answer: &str, code: &str) -> Behaviour {
@@ -85,7 +84,7 @@ async fn every_state_is_visited_and_every_end_is_reported() {
     type Case = (
         &'static str,
         Vec<(&'static str, Vec<Behaviour>)>,
-        Person,
+        Wait,
         &'static str,
         Option<&'static str>,
     );
@@ -105,7 +104,7 @@ async fn every_state_is_visited_and_every_end_is_reported() {
                 ("refusal", vec![answers("long_runner")]),
                 ("ReportFunction", vec![fine()]),
             ],
-            Person::IsNotAsked,
+            Wait::None,
             "applied",
             None,
         ),
@@ -118,7 +117,7 @@ async fn every_state_is_visited_and_every_end_is_reported() {
                 ("refusal", vec![answers("long_runner"), with_code("failed", "build_quota")]),
                 ("ReportFunction", vec![with_code("failed", "build_quota")]),
             ],
-            Person::IsNotAsked,
+            Wait::None,
             "failed",
             Some("build_quota"),
         ),
@@ -131,44 +130,30 @@ async fn every_state_is_visited_and_every_end_is_reported() {
                 ("refusal", vec![answers("continue")]),
                 ("ReportFunction", vec![fine()]),
             ],
-            Person::IsNotAsked,
+            Wait::None,
             "failed",
             Some("stopped"),
         ),
         (
             "deploy",
             vec![
-                ("FetchFunction", vec![fine()]),
-                ("order check", vec![answers("waiting"), fine()]),
-                ("order wait", vec![fine()]),
+                ("FetchFunction", vec![answers("continue")]),
                 ("PlanFunction", vec![answers("continue"), answers("nothing_to_do")]),
                 ("ReportFunction", vec![undelivered()]),
                 ("delivery", vec![undelivered(), fine()]),
             ],
-            Person::IsNotAsked,
+            Wait::None,
             "planned",
             None,
         ),
-        // A failure of the preview plan that is made while a run waits for others never ends the
-        // run.
         (
-            "deploy",
+            "drift",
             vec![
                 ("FetchFunction", vec![fine()]),
-                (
-                    "order check",
-                    vec![
-                        Behaviour::Answers(json!({"answer": "waiting", "plan_early": true})),
-                        fine(),
-                    ],
-                ),
-                ("plan early", vec![Behaviour::Panics]),
-                ("render early", vec![Behaviour::Fails("Unavailable")]),
-                ("order wait", vec![fine()]),
                 ("PlanFunction", vec![answers("nothing_to_do")]),
                 ("ReportFunction", vec![fine()]),
             ],
-            Person::IsNotAsked,
+            Wait::None,
             "planned",
             None,
         ),
@@ -180,7 +165,7 @@ async fn every_state_is_visited_and_every_end_is_reported() {
                 ("PreviewLongRunner", vec![with_code("rejected", "policy")]),
                 ("ReportFunction", vec![with_code("failed", "policy")]),
             ],
-            Person::IsNotAsked,
+            Wait::None,
             "rejected",
             Some("policy"),
         ),
@@ -193,7 +178,7 @@ async fn every_state_is_visited_and_every_end_is_reported() {
                 ("ApplyFunction", vec![redirects("success")]),
                 ("ReportFunction", vec![fine()]),
             ],
-            Person::IsNotAsked,
+            Wait::None,
             "applied",
             None,
         ),
@@ -203,7 +188,7 @@ async fn every_state_is_visited_and_every_end_is_reported() {
                 ("FetchFunction", vec![with_code("failed", "source")]),
                 ("ReportFunction", vec![with_code("failed", "source")]),
             ],
-            Person::IsNotAsked,
+            Wait::None,
             "failed",
             Some("source"),
         ),
@@ -222,7 +207,7 @@ async fn every_state_is_visited_and_every_end_is_reported() {
                 ),
                 ("ReportFunction", vec![fine()]),
             ],
-            Person::IsNotAsked,
+            Wait::None,
             "applied",
             None,
         ),
@@ -234,7 +219,7 @@ async fn every_state_is_visited_and_every_end_is_reported() {
                 ("ApplyLongRunner", vec![Behaviour::Fails("States.TaskFailed")]),
                 ("ReportFunction", vec![with_code("failed", "States.TaskFailed")]),
             ],
-            Person::IsNotAsked,
+            Wait::None,
             "failed",
             Some("States.TaskFailed"),
         ),
@@ -247,7 +232,7 @@ async fn every_state_is_visited_and_every_end_is_reported() {
                 ("ApplyFunction", vec![answers("continue"), busy(), Behaviour::Panics, fine()]),
                 ("ReportFunction", vec![fine()]),
             ],
-            Person::IsNotAsked,
+            Wait::None,
             "applied",
             None,
         ),
@@ -255,11 +240,11 @@ async fn every_state_is_visited_and_every_end_is_reported() {
             "deploy",
             vec![
                 ("FetchFunction", vec![fine()]),
-                ("PlanFunction", vec![needs_approval()]),
+                ("PlanFunction", vec![fine()]),
                 ("ValidateFunction", vec![no_longer_busy(), with_code("rejected", "stale")]),
-                ("ReportFunction", vec![fine(), with_code("failed", "stale")]),
+                ("ReportFunction", vec![with_code("failed", "stale")]),
             ],
-            Person::Approves,
+            Wait::None,
             "rejected",
             Some("stale"),
         ),
@@ -270,7 +255,7 @@ async fn every_state_is_visited_and_every_end_is_reported() {
                 ("PlanFunction", vec![answers("nothing_to_do")]),
                 ("ReportFunction", vec![fine()]),
             ],
-            Person::IsNotAsked,
+            Wait::None,
             "planned",
             None,
         ),
@@ -281,17 +266,17 @@ async fn every_state_is_visited_and_every_end_is_reported() {
                 ("ApplyFunction", vec![with_code("failed", "apply")]),
                 ("ReportFunction", vec![with_code("failed", "apply")]),
             ],
-            Person::IsNotAsked,
+            Wait::None,
             "failed",
             Some("apply"),
         ),
         (
             "drift",
             vec![
-                ("FetchFunction", vec![answers("continue")]),
+                ("FetchFunction", vec![answers("busy")]),
                 ("ReportFunction", vec![with_code("failed", "unexpected_answer")]),
             ],
-            Person::IsNotAsked,
+            Wait::None,
             "failed",
             Some("unexpected_answer"),
         ),
@@ -301,51 +286,32 @@ async fn every_state_is_visited_and_every_end_is_reported() {
                 ("FetchFunction", vec![Behaviour::Panics]),
                 ("ReportFunction", vec![Behaviour::Fails("Unavailable")]),
             ],
-            Person::IsNotAsked,
+            Wait::None,
             "failed",
             Some("Panicked"),
         ),
-        (
-            "deploy",
-            vec![
-                ("FetchFunction", vec![fine()]),
-                ("PlanFunction", vec![needs_approval()]),
-                (
-                    "ReportFunction",
-                    vec![Behaviour::Fails("Cancelled"), with_code("failed", "cancelled")],
-                ),
-            ],
-            Person::IsNotAsked,
-            "cancelled",
-            None,
-        ),
-        (
-            "deploy",
-            vec![
-                ("FetchFunction", vec![fine()]),
-                ("PlanFunction", vec![needs_approval()]),
-                ("ReportFunction", vec![fine(), with_code("failed", "timed_out")]),
-            ],
-            Person::IsAway,
-            "timed_out",
-            None,
-        ),
     ];
-    let decided =
-        [("Declined", "declined"), ("Superseded", "superseded"), ("Cancelled", "cancelled")];
-    let decided = decided.into_iter().map(|(error, outcome)| {
+    let waits = [
+        (Wait::IsWoken, "planned"),
+        (Wait::TimesOut, "planned"),
+        (Wait::Ends("Superseded"), "superseded"),
+        (Wait::Ends("Cancelled"), "cancelled"),
+    ];
+    let decided = waits.into_iter().map(|(wait, outcome)| {
         let does = vec![
             ("FetchFunction", vec![fine()]),
-            ("PlanFunction", vec![needs_approval()]),
-            ("ReportFunction", vec![fine(), with_code("failed", "decided")]),
+            waits_once(),
+            ("PreviewFunction", vec![answers("nothing_to_do")]),
+            ("ReportFunction", vec![fine()]),
         ];
-        ("deploy", does, Person::Ends(error), outcome, None)
+        ("plan", does, wait, outcome, None)
     });
+
     let mut visited = BTreeSet::new();
-    for (mode, does, person, outcome, code) in cases.into_iter().chain(decided) {
+    for (mode, does, wait, outcome, code) in cases.into_iter().chain(decided) {
         let does: Vec<_> = does.iter().map(|(name, does)| (*name, does.as_slice())).collect();
         let script = Script::new(&does);
-        let (states, report) = run_to_end(mode, &script, person).await;
+        let (states, report) = run_to_end(mode, &script, wait).await;
         assert_eq!(report["outcome"], outcome, "{states:?}");
         assert_eq!(report["run"], input(mode)["run"], "{states:?}");
         assert_eq!(report["code"].as_str(), code, "{states:?}");
@@ -353,14 +319,23 @@ async fn every_state_is_visited_and_every_end_is_reported() {
         assert!(ENDS.contains(&states.last().unwrap().as_str()), "{states:?}");
         visited.extend(states);
     }
-    let script = Script::new(&[
-        ("ValidateFunction", &[fine()]),
-        ("ApplyFunction", &[fine()]),
-        ("ReportFunction", &[with_code("failed", "overtaken")]),
-    ]);
-    visited.extend(run_to_end("apply", &script, Person::IsNotAsked).await.0);
-    let event = script.announced.lock().unwrap()[0][0]["Detail"].clone();
-    assert!(event["outcome"] == "failed" && event["code"] == "overtaken", "{event}");
+    // A failure of an early plan does not end its run, and a run that waits has no execution.
+    let mut early = input("deploy")["run"].clone();
+    early["job"] = json!({"is_early": true});
+    for answer in ["done", "awaits_approval"] {
+        let script = Script::new(&[
+            ("begin", &[Behaviour::Answers(json!({"answer": "plan", "run": early}))]),
+            ("plan early", &[Behaviour::Panics]),
+            ("planned", &[answers(answer)]),
+        ]);
+        let waiting = process(&store(), &script, fast_forward_clock());
+        waiting.executions.start("r1", &input("deploy")).await.unwrap();
+        assert_eq!(waiting.visited.ended("r1").await, "Done");
+        assert_eq!(script.last("planned")["response"], json!({}));
+        assert!(script.announced.lock().unwrap().is_empty());
+        waiting.executions.stop().await;
+        visited.extend(waiting.visited.all());
+    }
     for (list, reports) in sweeps::ENDS {
         visited.extend(sweeps::run_to_end(list, reports).await);
     }

@@ -69,10 +69,16 @@ impl Lambda {
 
     fn response(&self, state: &str) -> Value {
         let mut responses = self.responses.lock().unwrap();
+        let usual = match state {
+            "BeginJob" => "fetch",
+            "Planned" => "validate",
+            "Render" => "nothing_to_do",
+            _ => "success",
+        };
         responses
             .iter()
             .position(|(name, _)| name == state.trim_start_matches("Protected"))
-            .map_or(json!({"answer": "success"}), |position| responses.remove(position).1)
+            .map_or(json!({"answer": usual}), |position| responses.remove(position).1)
     }
 }
 
@@ -86,7 +92,9 @@ impl Resources for Lambda {
         }
         let mut response = self.response(&state);
         let token = payload["task_token"].take();
-        response["run"] = payload.get("render").unwrap_or(&payload["run"]).clone();
+        if response.get("run").is_none() {
+            response["run"] = crate::run_of(&payload);
+        }
         if self.is_protected {
             response["protected"] = json!(true);
         }
@@ -159,16 +167,19 @@ impl Story {
 }
 
 fn stories() -> Vec<Story> {
+    let mut early = input("deploy")["run"].clone();
+    early["job"] = json!({"is_early": true});
     let waits = [
-        ("CheckUpstream", json!({"answer": "waiting", "plan_early": true})),
-        ("Render", json!({"answer": "approval_required", "wait_seconds": 60})),
+        ("BeginJob", json!({"answer": "fetch", "run": early})),
+        ("Planned", json!({"answer": "plan", "run": input("deploy")["run"]})),
         ("Report", json!({"answer": "success", "delivery": {"at": LATER}})),
     ];
     let scanned = json!({"answer": "success", "estates": 0, "drifted": 0, "not_checked": 0});
     vec![
-        Story::new(input("apply"), &[]).with_refused_builds(&["Validate", "Apply"]),
+        Story::new(input("apply"), &[("BeginJob", json!({"answer": "validate"}))])
+            .with_refused_builds(&["Validate", "Apply"]),
         Story::new(input("deploy"), &waits).with_refused_builds(&["Plan"]),
-        Story::new(input("plan"), &[("Render", json!({"answer": "nothing_to_do"}))])
+        Story::new(input("plan"), &[("CheckUpstream", json!({"answer": "waiting"}))])
             .with_refused_builds(&["Preview"]),
         Story::new(json!({"drift": {"id": "s1", "runs": "list"}}), &[("ReportDrift", scanned)]),
         Story::new(json!({"window": {}}), &[]),
@@ -212,17 +223,18 @@ async fn a_throttled_invocation_only_delays_its_execution() {
 async fn an_execution_fails_only_if_its_run_needs_attention() {
     let error = |name: &str| json!({"error": name});
     let failed = |code: &str| json!({"answer": "failed", "code": code});
+    let ended = |outcome: &str, code: Option<&str>| json!({"answer": "ended", "outcome": outcome, "code": code});
     let mut cases = vec![
-        ("WaitForApproval", error("Declined"), "Done"),
-        ("WaitForApproval", error("States.Timeout"), "NotDone"),
-        ("CheckUpstream", failed("blocked"), "Done"),
+        ("BeginJob", ended("declined", None), "Done"),
+        ("BeginJob", ended("superseded", None), "Done"),
+        ("BeginJob", ended("timed_out", None), "NotDone"),
+        ("Planned", ended("failed", Some("cancelled")), "Done"),
+        ("Planned", ended("failed", Some("plan")), "NotDone"),
         ("Validate", json!({"answer": "rejected", "code": "drifted"}), "NotDone"),
         ("Apply", failed("stopped"), "NotDone"),
     ];
-    for state in ["WaitForUpstream", "WaitForApproval"] {
-        cases.extend(["Superseded", "Cancelled"].map(|name| (state, error(name), "Done")));
-    }
-    for state in ["Fetch", "CheckUpstream", "Plan", "Render", "Validate", "Apply"] {
+    cases.extend(["Superseded", "Cancelled"].map(|name| ("WaitForUpstream", error(name), "Done")));
+    for state in ["Fetch", "CheckUpstream", "Render", "Validate", "Apply"] {
         cases.extend(["superseded", "cancelled"].map(|code| (state, failed(code), "Done")));
         cases.push((state, failed("store"), "NotDone"));
     }
@@ -231,11 +243,12 @@ async fn an_execution_fails_only_if_its_run_needs_attention() {
         let responses = [
             (state, response.clone()),
             ("CheckUpstream", json!({"answer": "waiting"})),
-            ("Render", json!({"answer": "approval_required", "wait_seconds": 60})),
             ("Report", json!({"answer": "failed", "delivery": {"at": LATER}})),
         ];
+        let is_preview = ["WaitForUpstream", "CheckUpstream", "Render"].contains(&state);
+        let mode = if is_preview { "plan" } else { "deploy" };
         for is_protected in [false, true] {
-            let story = Story { is_protected, ..Story::new(input("deploy"), &responses) };
+            let story = Story { is_protected, ..Story::new(input(mode), &responses) };
             let trace = story.run(&definition, None).await;
             assert_eq!(trace.end, end, "{state}: {response}");
             assert_eq!(trace.invoked.last().unwrap().0, "Deliver", "{state}: {response}");

@@ -135,13 +135,13 @@ class Team:
         (self.clone / ".plumb/deployment.toml").write_text(settings)
         self.cloud.s3.put_object(Bucket=self.cloud.bucket, Key=isolation.SETTINGS, Body=settings.encode())
 
-    def push(self, files: dict[str, str]) -> tuple[str, dict[str, str]]:
-        """Returns the new commit of main, and its runs by estate."""
+    def push(self, files: dict[str, str]) -> dict[str, str]:
+        """Returns the runs of a new commit of main, by estate."""
         before = self.scene.github.branches.get("main", "0" * 40)
         commit = self.scene.github.commit(files)
         status, response = self.scene.push(STAGING, commit, branch="main", also=[PRODUCTION], before=before)
         assert status == 202, response
-        return commit, runs_by_estate(self.scene, response["runs"])
+        return runs_by_estate(self.scene, response["runs"])
 
     def approve(self, estate: str, run: str) -> dict[str, Any]:
         """Returns the run as it was approved. Until then, it has run no command and used only its planning roles."""
@@ -161,19 +161,14 @@ class Team:
         self.expected += [f"{estate} {command} {release} {session(estate, f'{estate}-apply', run)}" for command, release in releases.items()]
         assert self.journal.read_text().splitlines() == self.expected, (self.journal.read_text(), self.expected)
 
-    def assert_production_is_blocked(self, run: str, release: str) -> None:
+    def assert_production_waits(self, run: str, release: str) -> None:
         self.cloud.wait_until_idle()
-        blocked = self.scene.look(PRODUCTION, run)
-        assert blocked["code"] == "blocked" and STAGING in blocked["text"], blocked
+        waiting = self.scene.look(PRODUCTION, run)
+        assert waiting["waits_for"] == f"stage {STAGING}", waiting
         assert deployed_release(PRODUCTION) == release
 
-    def finish_production(self, commit: str, blocked: str, old: str, new: str) -> None:
-        """Production starts again by itself, on the protected workers."""
-        def next_run() -> set[str]:
-            rollout = self.cloud.ask("GET", f"/rollouts/{commit}", keys=self.scene.keys["grace"])[1]
-            return {row["run"]["run"] for row in rollout["estates"] if row["estate"] == PRODUCTION} - {blocked}
-
-        [run] = until("production's next run", next_run, pause=1)
+    def finish_production(self, run: str, old: str, new: str) -> None:
+        """Production's run goes on by itself, on the protected workers."""
         self.approve(PRODUCTION, run)
         self.scene.wait(PRODUCTION, run, "applied")
         self.assert_ran(PRODUCTION, run, migrate=old, smoke=new)
@@ -275,39 +270,39 @@ class Team:
 
     def fail_smoke_test(self) -> str:
         accounts.set_health(STAGING, "down")
-        commit, runs = self.push(self.modules("v2"))
+        runs = self.push(self.modules("v2"))
         self.approve(STAGING, runs[STAGING])
         failed = self.scene.wait(STAGING, runs[STAGING], "failed")
         assert "The app is down." in failed["text"] and deployed_release(STAGING) == "v2", failed["text"]
         self.assert_ran(STAGING, runs[STAGING], migrate="v1", smoke="v2")
         assert_written_by_apply_roles(STAGING, runs[STAGING])
-        self.assert_production_is_blocked(runs[PRODUCTION], "v1")
+        self.assert_production_waits(runs[PRODUCTION], "v1")
 
         accounts.set_health(STAGING, "up")
         retry = self.retry(runs[STAGING])
         self.approve(STAGING, retry)
         self.scene.wait(STAGING, retry, "applied")
         self.assert_ran(STAGING, retry, smoke="v2")
-        self.finish_production(commit, runs[PRODUCTION], "v1", "v2")
+        self.finish_production(runs[PRODUCTION], "v1", "v2")
         return "staging's smoke test fails and stops production; a retry runs only that test, and the protected production follows"
 
     def kill_commands(self) -> str:
-        commit, runs = self.push(self.modules("v3"))
+        runs = self.push(self.modules("v3"))
         self.kill_during("migrate", runs[STAGING])
-        self.assert_production_is_blocked(runs[PRODUCTION], "v2")
+        self.assert_production_waits(runs[PRODUCTION], "v2")
         self.assert_ran(STAGING, runs[STAGING], migrate="v2")
         assert deployed_release(STAGING) == "v2"
 
         second = self.retry(runs[STAGING])
         self.kill_during("smoke", second)
-        self.assert_production_is_blocked(runs[PRODUCTION], "v2")
+        self.assert_production_waits(runs[PRODUCTION], "v2")
         self.assert_ran(STAGING, second, migrate="v2", smoke="v3")
 
         third = self.retry(second)
         self.approve(STAGING, third)
         self.scene.wait(STAGING, third, "applied")
         self.assert_ran(STAGING, third, smoke="v3")
-        self.finish_production(commit, runs[PRODUCTION], "v2", "v3")
+        self.finish_production(runs[PRODUCTION], "v2", "v3")
         for estate in ESTATES:
             assert owner(estate, "ssm").get_parameter(Name="/app/release")["Parameter"]["Version"] == 3, "one write for each release"
             self.scene.assert_settled(estate)

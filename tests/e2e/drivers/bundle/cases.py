@@ -1,10 +1,12 @@
 """What goes wrong, or otherwise than planned: each case has an estate of its own, and ends as a user would expect."""
 
+import contextlib
 import json
 import os
 import pathlib
 import shutil
 import signal
+import subprocess
 import tarfile
 
 import credentials
@@ -15,7 +17,8 @@ import long_runner
 import team
 import trial
 import units
-from cloud import client, until
+import waits
+from cloud import ADMINISTRATOR, ENDPOINT, PATIENCE, REGION, client, until
 from scene import ANSWER, APPLY_TIMEOUT, DEFAULT, FAST, FORBIDDEN, HEADER, MENTIONED, OBJECTION
 
 ONE = """
@@ -132,29 +135,59 @@ def used_module(scene, estate):
     return "a push to a module plans the estate that uses it, and no other"
 
 
-def requested(scene, estate, commit):
-    """A person's run that waits for an approval. Unlike a push's run, it is not superseded by the next request."""
-    status, found = scene.cloud.ask("POST", "/runs", {"estate": estate, "commit": commit, "apply": True}, keys=scene.keys["ada"])
-    assert status == 202, (status, found)
-    return scene.wait(estate, found["run"], "waiting_for_approval")
+@contextlib.contextmanager
+def applying_locally(scene, estate, configuration):
+    """An administrator runs `plumb apply` on the stack's bucket, which the board does not know. Waits for its success."""
+    place = scene.folder / f"local-{estate}"
+    place.mkdir()
+    (place / "main.tf").write_text(HEADER % scene.world(estate) + configuration)
+    (place / "plumb.toml").write_text(f'[store.s3]\nbucket = "{scene.cloud.bucket}"\n[plans]\nhmac_key = "{scene.cloud.outputs["PlanKey"]}"\n'
+                                      f'[estates.{estate}]\ndirectory = "."\n')
+    environment = {
+        "HOME": str(place), "PATH": os.environ["PATH"], "TF_CLI_CONFIG_FILE": str(scene.folder / "locking" / "cli.tfrc"),
+        "AWS_ACCESS_KEY_ID": ADMINISTRATOR[0], "AWS_SECRET_ACCESS_KEY": ADMINISTRATOR[1], "AWS_REGION": REGION,
+        "AWS_ENDPOINT_URL": ENDPOINT, "AWS_EC2_METADATA_DISABLED": "true", "PLUMB": str(scene.programs / "plumb"),
+    }
+    process = subprocess.Popen('"$PLUMB" init && exec "$PLUMB" apply -auto-approve', shell=True, cwd=place, env=environment, text=True,
+                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    try:
+        yield process
+    except BaseException:
+        process.kill()
+        raise
+    output, _ = process.communicate(timeout=PATIENCE)
+    assert process.returncode == 0, output
+
+
+def only_applied_run(scene, estate):
+    [journal] = scene.cloud.objects(f"records/{estate}/j/").values()
+    return json.loads(journal)["run"]
+
+
+def planned_again(scene, estate, *earlier):
+    """The run that the board starts by itself after these, once it waits for an approval."""
+    def others():
+        runs = scene.cloud.ask("GET", f"/runs?estate={estate}", keys=scene.keys["grace"])[1]["runs"]
+        return {run["run"] for run in runs} - set(earlier)
+
+    [run] = until(f"{estate}: the next run", others, pause=1)
+    return scene.wait(estate, run, "waiting_for_approval")
 
 
 def stale(scene, estate):
     """While a plan waits, another one is applied to the same records."""
-    older = requested(scene, estate, scene.commit(estate, ONE % 1))
-    other = scene.commit(estate, ONE % 2)
-    newer = requested(scene, estate, other)
-    scene.wait(estate, scene.approve(older), "applied")
-    rejected = scene.wait(estate, scene.approve(newer), "rejected")
+    waiting, other = scene.planned(estate, ONE % 2)
+    with applying_locally(scene, estate, ONE % 1):
+        pass
+    rejected = scene.wait(estate, scene.approve(waiting), "rejected")
     assert rejected["code"] == "stale", rejected
-    assert "test_thing.one" in rejected["text"] and older["run"] in rejected["text"], rejected["text"]
+    assert "test_thing.one" in rejected["text"] and only_applied_run(scene, estate) in rejected["text"], rejected["text"]
 
-    # The run that plans the commit again soon replaces this status.
-    def is_reported():
-        statuses = [status for context in scene.github.statuses_of(other).values() for status in context]
-        return any(state == "failure" and text.startswith("Failed (stale)") for state, text in statuses)
-
-    until(f"{estate}: the status of the stale plan", is_reported)
+    planned_again(scene, estate, rejected["run"])
+    asked = ("pending", "Waiting for approval: 0 to add, 1 to change, 0 to destroy")
+    until(f"{estate}: the status of the next plan", lambda: scene.status_of(other, estate) == asked)
+    states = {state for state, _ in scene.github.statuses_of(other)[f"plumbline/{estate}"]}
+    assert "success" not in states, states
     assert scene.things(estate)["one"][1]["size"] == 1, "the refused plan has changed nothing"
     return "a plan whose records moved while it waited is rejected as stale, naming the record and the run"
 
@@ -210,18 +243,18 @@ def killed(scene, estate):
 
 def at_work(scene, estate):
     """A plan is approved while another one of the same things is being applied."""
-    first = requested(scene, estate, scene.commit(estate, chain(0, 0)))
-    second = requested(scene, estate, scene.commit(estate, chain(0, 0, size=2)))
-    with scene.holding(estate, "link 0"):
-        scene.approve(first)
-        until(f"{estate}: a create", lambda: scene.things(estate))
-        scene.approve(second)
-        until(f"{estate}: the wait of the second plan", lambda: "WaitToValidate" in scene.cloud.visited(second["run"]), pause=1)
-    scene.wait(estate, first["run"], "applied")
-    rejected = scene.wait(estate, second["run"], "rejected")
-    assert rejected["code"] == "stale" and first["run"] in rejected["text"], rejected
+    waiting, _ = scene.planned(estate, chain(0, 0, size=2))
+    with applying_locally(scene, estate, chain(0, 0)) as local, scene.holding(estate, "link 0"):
+        until(f"{estate}: a create", lambda: scene.things(estate) or local.poll() is not None)
+        assert local.poll() is None, local.communicate()
+        run = scene.approve(waiting)
+        until(f"{estate}: the wait of the second plan", lambda: "WaitToValidate" in scene.cloud.visited(run), pause=1)
+    rejected = scene.wait(estate, run, "rejected")
+    assert rejected["code"] == "stale" and only_applied_run(scene, estate) in rejected["text"], rejected
     assert {thing["size"] for _, thing in scene.things(estate).values()} == {1}, "the refused plan has changed nothing"
-    return "a plan that is approved while another one works on the same things waits for that, and is then stale"
+    again = planned_again(scene, estate, run)
+    assert (again["changes"]["add"], again["changes"]["change"]) == (0, 2), again
+    return "a plan that is approved while another one works on the same things waits for that, is then stale, and is made again"
 
 
 def failing_provider(scene, estate):
@@ -274,10 +307,12 @@ def decisions(scene, estate):
     status, found = scene.cloud.ask("POST", f"/plans/{first['plan']}/apply", body, keys=scene.keys["ada"])
     assert status == 403, (status, found)
     status, found = scene.cloud.ask("POST", f"/plans/{first['plan']}/apply", body, keys=scene.keys["grace"])
+    assert status == 409 and "whose run was rejected" in found["error"], "the hold is newer than the plan, so it is shown once"
+    status, found = scene.cloud.ask("POST", f"/plans/{first['plan']}/apply", body, keys=scene.keys["grace"])
     assert status == 202, (status, found)
     scene.wait(estate, found["run"], "applied")
     visited = scene.cloud.visited(found["run"])
-    assert visited[:4] == ["Begin", "RenderEarlierPlan", "RenderAnswer", "Validate"], visited
+    assert visited[:4] == ["Begin", "BeginJob", "JobAnswer", "Validate"], visited
     assert scene.things(estate)["one"][1]["size"] == 1
     return "what waits is declined, superseded or cancelled; a plan that an earlier run made is applied by request"
 
@@ -286,7 +321,7 @@ def unattended(scene, estate):
     """An estate whose policy asks nobody."""
     run, sha = scene.pushed(estate, ONE % 1)
     scene.wait(estate, run, "applied")
-    assert "WaitForApproval" not in scene.cloud.visited(run)
+    assert not scene.cloud.has_asked(run)
     run, again = scene.pushed(estate, ONE % 1 + "# A comment.\n")
     scene.wait(estate, run, "nothing_to_do")
     assert scene.reported(again, estate, "success") == "No changes"
@@ -317,7 +352,7 @@ def policies(scene, estate):
     rejected = scene.wait(estate, run, "rejected")
     assert rejected["code"] == "policy" and OBJECTION in rejected["text"], rejected
     assert scene.reported(sha, estate, "failure").startswith("Failed (policy)")
-    assert "WaitForApproval" not in scene.cloud.visited(run), scene.cloud.visited(run)
+    assert not scene.cloud.has_asked(run), scene.cloud.visited(run)
     assert "plan_digest" not in rejected and not scene.stored_plans(estate), "the plan is not kept"
     status, found = scene.decide(estate, run, "0" * 64)
     assert status == 409, (status, found)
@@ -388,12 +423,16 @@ def scheduled(scene, estate):
     """An estate has a drift schedule of its own, and somebody acknowledges what the check finds."""
     cloud, grace = scene.cloud, scene.keys["grace"]
     scene.apply(estate, ONE % 1)
+    scene.create_branches()
     scene.meddle(estate, "one", size=64)
     tick = client("scheduler").get_schedule(Name=cloud.resources["EstateSchedules"])["Target"]["Input"]
     table = f"[estates.{estate}]\n"
 
     def findings():
         return cloud.ask("GET", f"/estates/{estate}/drift", keys=grace)[1].get("findings")
+
+    def reverts():
+        return [run["run"] for run in cloud.ask("GET", f"/runs?estate={estate}", keys=grace)[1]["runs"] if run["author"] == "automatic-revert"]
 
     with isolation.settings(cloud, lambda text: text.replace(table, table + 'schedule = "cron(0 6 1 1 ? *)"\n')):
         cloud.invoke("Api", json.loads(tick.replace("<aws.scheduler.scheduled-time>", "2026-01-01T06:00:00Z")))
@@ -402,7 +441,14 @@ def scheduled(scene, estate):
     body = {"fingerprint": finding["fingerprint"], "reason": "A load test", "days": 1}
     status, found = cloud.ask("POST", f"/estates/{estate}/findings/{finding['id']}/acknowledge", body, keys=grace)
     assert status == 200 and findings()[0]["acknowledgement"]["reason"] == "A load test", (status, found)
-    return "an estate's own schedule starts a drift check, whose finding is acknowledged"
+
+    scene.meddle(estate, "one", size=65)
+    with isolation.settings(cloud, lambda text: text.replace(table, table + 'schedule = "cron(0 6 2 1 ? *)"\nauto_revert = true\n')):
+        cloud.invoke("Api", json.loads(tick.replace("<aws.scheduler.scheduled-time>", "2026-01-02T06:00:00Z")))
+        [revert] = until(f"{estate}: an automatic revert", reverts, pause=1)
+        scene.wait(estate, revert, "applied")
+    assert scene.things(estate)["one"][1]["size"] == 1 and not cloud.has_asked(revert)
+    return "an estate's own schedule starts a drift check, whose finding is acknowledged; the next one is reverted automatically"
 
 
 def named_like_a_folder(scene, estate):
@@ -466,6 +512,7 @@ CASES = {
     "units": (units.chain, units.SETTINGS),
     "limited": (rate_limited, ""),
     "ordered": (team.story, None),
+    "waits": (waits.story, waits.SETTINGS),
     "mirrored": (mirrored, f'branch = "mirrored"\n{FAST}[[provider_sources]]\ninclude = ["registry.terraform.io/acme/*"]\nmirror = "file://FOLDER/mirror"\n'),
     "scheduled": (scheduled, ""),
     "logs": (logs.story, ""),

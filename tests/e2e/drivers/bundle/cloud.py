@@ -267,8 +267,18 @@ class Cloud:
     def execution_arn(self, name):
         return f"{self.machine.replace(':stateMachine:', ':execution:')}:{name}"
 
+    def executions_of(self, run):
+        """Oldest first. The one that the API starts has the run's name, and those of later jobs have a suffix."""
+        own = [execution for execution in self.executions() if f"{execution['name']}-".startswith(f"{run}-")]
+        return sorted(own, key=lambda execution: execution["startDate"])
+
     def wait_for_end(self, name):
-        until(f"the end of {name}", lambda: self.states.describe_execution(executionArn=self.execution_arn(name))["status"] != "RUNNING")
+        """Returns when a run has no execution left, which is also so while it waits."""
+        def has_ended():
+            statuses = {execution["status"] for execution in self.executions_of(name)}
+            return statuses and "RUNNING" not in statuses
+
+        until(f"the end of {name}", has_ended)
 
     def history(self, run):
         pages = self.states.get_paginator("get_execution_history").paginate(executionArn=self.execution_arn(run))
@@ -287,10 +297,19 @@ class Cloud:
         named = {json.loads(execution["input"])["run"]["run"] for execution in self.maps(sweep)}
         return [execution for execution in self.executions() if execution["name"] in named]
 
+    def events_of(self, run):
+        """The histories of all executions of a run."""
+        return [event for execution in self.executions_of(run) for event in self.history(execution["name"])]
+
     def visited(self, run):
-        """The states that an execution entered, in order."""
-        entered = [event.get("stateEnteredEventDetails") for event in self.history(run)]
+        """The states that a run's executions entered, in order."""
+        entered = [event.get("stateEnteredEventDetails") for event in self.events_of(run)]
         return [details["name"] for details in entered if details]
+
+    def has_asked(self, run):
+        """Whether an execution of a run has ended because the run waits for an approval."""
+        entered = [event.get("stateEnteredEventDetails", {}) for event in self.events_of(run)]
+        return any(json.loads(details["input"])["answer"] == "awaits_approval" for details in entered if details.get("name") == "JobAnswer")
 
     def logs(self):
         """All lines of all groups."""

@@ -41,14 +41,15 @@ class Counted(Scene):
         return super().deployment().replace('token = "token"\n', 'token = "token"\ncombined_status = true\n')
 
     def grow(self, size):
-        """Adds estates that have applied the branch. Their ledgers are copies of the first one's, which saves a run for each."""
-        cloud, added, self.size = self.cloud, ESTATES[self.size:size], size
-        for key, body in cloud.objects("runs/~").items():
-            if key.endswith(f"/{CHANGED}.json") and key.startswith(("runs/~ledger/", "runs/~summaries/estates/")):
-                for name in added:
-                    copy = re.sub(rf"\b{CHANGED}\b", name, body.decode())
-                    cloud.s3.put_object(Bucket=cloud.bucket, Key=key.replace(CHANGED, name), Body=copy.encode())
-        cloud.s3.put_object(Bucket=cloud.bucket, Key=isolation.SETTINGS, Body=self.deployment().encode())
+        """Adds estates, whose first runs find nothing to do. It adds a few at a time, because each run starts several processes."""
+        while self.size < size:
+            self.size = min(self.size + 4, size)
+            self.cloud.s3.put_object(Bucket=self.cloud.bucket, Key=isolation.SETTINGS, Body=self.deployment().encode())
+            self.cloud.invoke("Report", {"reconcile": {"id": f"{self.size:032x}"}, "machine": self.cloud.machine})
+            self.cloud.wait_until_idle()
+        for name in ESTATES[1:size]:
+            states = [self.cloud.body(key) for key in self.cloud.keys(f"runs/{name}/") if key.endswith("/state")]
+            assert states and all(state["status"] == "nothing_to_do" for state in states), (name, states)
 
     def change(self, branch):
         return self.github.commit({f"{CHANGED}/main.tf": CONFIGURATION % len(self.github.commits)}, branch)
@@ -65,7 +66,7 @@ class Counted(Scene):
         sha = self.change("main")
         self.github.merged[sha] = (number, "main")
         [run] = self.push(CHANGED, sha, before=before)[1]["runs"]
-        until("the wait for an approval", lambda: "WaitForApproval" in self.cloud.visited(run), pause=1)
+        until("the wait for an approval", lambda: self.cloud.has_asked(run), pause=1)
         state = self.until_state(run, "waiting_for_approval")
         assert self.decide(CHANGED, run, state["plan"]["plan_digest"])[0] == 202
         self.until_state(run, "applied")
@@ -90,7 +91,7 @@ class Counted(Scene):
         for name in {execution["name"] for execution in cloud.executions()} - earlier:
             # Step Functions also charges for the start and the end, and for each execution of a map.
             counts["Executions"] += 1
-            counts["Transitions"] += len(cloud.visited(name)) + 2 + 4 * len(cloud.maps(name))
+            counts["Transitions"] += sum("stateEnteredEventDetails" in event for event in cloud.history(name)) + 2 + 4 * len(cloud.maps(name))
         for line in log.read_text().splitlines():
             _, caller, action, resource = line.split(" ", 3)
             function = re.search(r"-(\w+)Role-", caller)

@@ -141,11 +141,11 @@ def plan_role(scene, estate):
     plan = {"id": re.search(b"\xd9\x20([0-9a-f]{32})", plan_contents(file))[1].decode(), "plan_digest": digest, "artifact": artifact}
     assert_denied(role("s3").put_object, Bucket=cloud.bucket, Key=f"runs/~origins/{estate}/forged", Body=b"{}")
 
-    def refusal(state, mode):
+    def refusal(state, mode, status="validated"):
         """Writes a validated run with the forged plan, and invokes apply as the state machine does."""
         run = {"run": state["run"], "estate": estate, "mode": mode, "bundle": pull_request["bundle"], "plan": plan}
         state_key = f"runs/{estate}/{state['run']}/state"
-        forged = {**state, **run, "status": "validated", "notes": []}
+        forged = {**state, **run, "status": status, "notes": []}
         role("s3").put_object(Bucket=cloud.bucket, Key=state_key, Body=json.dumps(forged).encode())
         answer = cloud.invoke("Apply", {"run": run})
         assert (answer["answer"], answer.get("code")) == ("failed", "unauthentic"), answer
@@ -155,12 +155,23 @@ def plan_role(scene, estate):
 
     table = f"[estates.{estate}]\n"
     with settings(cloud, lambda text: text.replace(table, table + "approvals = { required = false }\n")):
+        invented = {**push, "run": "forged"}
+        for state in (push, invented):
+            text = refusal(state, "deploy")
+            assert "not this plan's turn" in text, text
+        text = refusal(invented, "deploy", "applying")
+        assert "no recorded origin" in text, text
+        # The other checks hold even if the board has admitted the forged plan.
+        origins = cloud.objects(f"runs/~origins/{estate}/")
+        for name, origin in origins.items():
+            cloud.s3.put_object(Bucket=cloud.bucket, Key=name, Body=json.dumps({**json.loads(origin), "admission": {"plan": digest}}).encode())
         for state, mode, reason in [(push, "deploy", "source archive does not match the run's origin"),
-                                    ({**push, "run": "forged"}, "deploy", "no recorded origin"),
                                     (pull_request, "deploy", "mode does not match the run's origin"),
                                     (pull_request, "plan", "cannot apply a plan")]:
             text = refusal(state, mode)
             assert reason in text, text
+        for name, origin in origins.items():
+            cloud.s3.put_object(Bucket=cloud.bucket, Key=name, Body=origin)
     assert scene.things(estate)["one"][1]["size"] == 1
     scene.wait(estate, scene.approve(waiting), "applied")
     assert scene.things(estate)["one"][1]["size"] == 2

@@ -105,11 +105,11 @@ def deny_in_turn(scene: Scene, estate: str) -> None:
 
 
 def assert_hold_is_logged(scene: Scene, estate: str) -> None:
-    waiting, _ = scene.planned(estate, CONFIGURATION % 5)
+    waiting, commit = scene.planned(estate, CONFIGURATION % 5)
     scene.decide(estate, waiting["run"], waiting["plan_digest"], "reject")
     scene.wait(estate, waiting["run"], "declined")
     held, _ = scene.planned(estate, CONFIGURATION % 6)
-    assert waiting["run"] in logged(scene, "the run is held", run=held["run"])[0]["reason"]
+    assert f"commit {commit[:7]}, whose run was rejected" in logged(scene, "the run is held", run=held["run"])[0]["reason"]
     scene.wait(estate, scene.approve(held), "applied")
 
 

@@ -69,7 +69,7 @@ def overrun(scene, estate):
 
 def handed_over(scene, run):
     """When the apply of a run moved to the long runner."""
-    [moment] = [event["timestamp"].timestamp() for event in scene.cloud.history(run["run"])
+    [moment] = [event["timestamp"].timestamp() for event in scene.cloud.events_of(run["run"])
                 if event.get("stateEnteredEventDetails", {}).get("name") == "ApplyOnLongRunner"]
     return moment
 
@@ -118,6 +118,6 @@ def turned_off(scene, estate):
     rejected = scene.wait(estate, run, "rejected")
     assert rejected["code"] == "too_long", rejected
     assert "test_thing.one" in rejected["text"] and "LongRunner to enabled" in rejected["text"], rejected["text"]
-    assert "WaitForApproval" not in scene.cloud.visited(run) and not scene.things(estate)
+    assert not scene.cloud.has_asked(run) and not scene.things(estate)
     assert scene.reported(sha, estate, "failure").startswith("Failed (too_long)")
     return "without a long runner, a plan that would need it is rejected before anybody is asked to approve it"

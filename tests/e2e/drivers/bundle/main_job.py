@@ -50,6 +50,8 @@ def story(scene):
     assert "test_thing.network" in waiting["text"] and not scene.things(ESTATE), waiting["text"]
     description = scene.reported(sha, ESTATE, "pending")
     assert description == "Waiting for approval: 2 to add, 0 to change, 0 to destroy", description
+    cloud.wait_for_end(run)
+    assert cloud.has_asked(run) and cloud.visited(run)[-1] == "Done", "a run that waits has no execution"
     say(f"a push is fetched and planned, and waits; its commit says: {description}")
 
     def refused(expected, **arguments):

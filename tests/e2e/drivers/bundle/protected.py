@@ -165,12 +165,12 @@ def story(scene: Scene) -> None:
     assert scene.look(PRODUCTION, first["run"])["text"] == first["text"]
     assert not doctor_warns(scene)
     failed = scene.wait(PRODUCTION, scene.approve(waiting), "failed")
-    assert scene.things(PRODUCTION)["one"][1]["size"] == 1 and failed["code"] == "run_state", failed
+    assert scene.things(PRODUCTION)["one"][1]["size"] == 1 and failed["code"] == "artifact", failed
     assert "added to the stack's parameter ProtectedEstates" in failed["text"] and "Nothing was changed" in failed["text"], failed
     failed = scene.wait(BUSY, interrupted, "failed")
     assert "count as interrupted" in failed["text"] and set(scene.things(BUSY)) == {"quick", "one"}, failed
     cloud.wait_until_idle()
-    scene.say("the option keeps all resources, records and logs, and IAM stops the runs that still have the standard workers")
+    scene.say("the option keeps all resources, records and logs, and IAM stops the runs that began on the standard workers")
 
     denials.write_text("")
     applied = roll_out(scene, 3, LONG_CALL)

@@ -68,6 +68,7 @@ class Scene:
         `first(scene)` gets the stack while it has no parameters."""
         self.programs, self.folder, self.estates = pathlib.Path(programs), pathlib.Path(folder), estates
         self.github, self.more_settings, self.said = GitHub(), more_settings, []
+        self.pushes = {}
         (self.folder / "stack").mkdir()
         release = release or Release(ROOT, self.programs)
         if first:
@@ -191,6 +192,12 @@ webhook = {{ url = "http://127.0.0.1:{self.github.port}/told", secret = "notific
         named = re.search(r'branch = "(.*)"', self.estates[estate] or "")
         return named[1] if named else "main" if len(self.estates) == 1 else estate
 
+    def create_branches(self):
+        """The five-minute check fails while an estate's branch does not exist."""
+        branches = {self.branch(estate) for estate, settings in self.estates.items() if settings is not None}
+        for branch in branches - self.github.branches.keys():
+            self.pushes[branch] = {self.github.commit({"README.md": branch}, branch): "0" * 40}
+
     def commit(self, estate, configuration, branch=None):
         """A commit that gives an estate this configuration."""
         plumb = "".join(f'[estates.{name}]\ndirectory = "{name}"\n' for name in self.estates)
@@ -206,9 +213,12 @@ webhook = {{ url = "http://127.0.0.1:{self.github.port}/told", secret = "notific
         headers = {"x-github-event": event, "x-hub-signature-256": f"sha256={mac}", "content-type": "application/json"}
         return self.cloud.ask("POST", "/webhooks/github", body, headers)
 
-    def push(self, folder, sha, secret=WEBHOOK_SECRET, repository="acme/infra", branch=None, also=(), host="github.com", before="0" * 40,
+    def push(self, folder, sha, secret=WEBHOOK_SECRET, repository="acme/infra", branch=None, also=(), host="github.com", before=None,
              **commit):
         branch = branch or self.branch(folder)
+        # Like GitHub, it names the head after the branch's last push, and repeats a delivery unchanged.
+        pushes = self.pushes.setdefault(branch, {})
+        before = pushes.setdefault(sha, before or next(reversed(pushes), "0" * 40))
         return self.deliver("push", {
             "ref": f"refs/heads/{branch}", "before": before, "after": sha, "forced": False, "sender": {"login": "ada"},
             "commits": [{"id": sha, "added": [], "modified": [f"{name}/main.tf" for name in (folder, *also)], "removed": [],

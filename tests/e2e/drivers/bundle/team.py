@@ -109,7 +109,8 @@ class Story:
         sha = self.github.commit({**root_modules(self.scene, 1), "plumb.toml": self.projects.replace(table, table + DEPENDENCY)}, BRANCH)
         first, second = self.push(sha)
         self.scene.wait(UPSTREAM, first, "waiting_for_approval")
-        until("the wait for the upstream estate", lambda: "WaitForUpstream" in self.cloud.visited(second))
+        until("the wait for the upstream estate", lambda: f"{first} of {UPSTREAM}" in self.scene.look(DOWNSTREAM, second)["text"], pause=1)
+        self.cloud.wait_for_end(second)
         assert "Plan" not in self.cloud.visited(second), self.cloud.visited(second)
         self.status_becomes(sha, "pending")
         self.approve(UPSTREAM, first)
@@ -151,11 +152,11 @@ class Story:
         return first
 
     def retried(self, merge, stopped):
-        """The retry needs an approval. It applies the stopped commit after all, so the review approves the later stage when that starts again."""
-        blocked = self.rollout(merge)[DOWNSTREAM]["run"]["run"]
+        """The retry needs an approval. It applies the stopped commit after all, so the review approves the later stage in its turn."""
+        later = self.rollout(merge)[DOWNSTREAM]
+        assert later["waits_for"] == "stage staging", later
         self.approve(UPSTREAM, json.loads(self.plumb(UPSTREAM, "retry", "-json", stopped))["run"])
-        [again] = until("the later stage's next run", lambda: {self.rollout(merge)[DOWNSTREAM]["run"]["run"]} - {blocked}, pause=1)
-        self.scene.wait(DOWNSTREAM, again, "applied")
+        self.scene.wait(DOWNSTREAM, later["run"]["run"], "applied")
         self.status_becomes(merge, "success")
         assert self.sizes(UPSTREAM) == self.sizes(DOWNSTREAM) == {"one": 2, "zones": 2}
 

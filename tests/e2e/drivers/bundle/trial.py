@@ -123,8 +123,9 @@ def findings(report, outcome):
 
 
 def contents(cloud):
-    """The bucket's objects with their tags, except a cache and the result of the check of the stores, which all runs share."""
-    return {(key, tag) for key, tag in cloud.listed("") if key != "runs/~summaries/caches/names.json" and not key.endswith("/~probe/passed")}
+    """The bucket's objects with their tags, except the board, a cache and the result of the check of the stores, which all runs share."""
+    shared = ("runs/~board/", "runs/~summaries/caches/names.json")
+    return {(key, tag) for key, tag in cloud.listed("") if not key.startswith(shared) and not key.endswith("/~probe/passed")}
 
 
 @contextlib.contextmanager

@@ -9,6 +9,7 @@ import pathlib
 import re
 import sys
 
+from cases import planned_again
 from cloud import ROOT, STACK, Release, client
 from long_runner import THING, runners
 from scene import FAST, Scene, main
@@ -40,8 +41,7 @@ def story(scene, programs, release):
     assert cloud.definition["States"].keys() == released["States"].keys()
     template = (release.sources / "template.yaml").read_text()
     reserved = int(re.search(r"\n  ApplyConcurrency:.*?Default: (\d+)", template, re.DOTALL)[1])
-    had_long_runner = "ApplyOnLongRunner" in cloud.definition["States"]
-    scene.apply(ESTATE, THING % 1)
+    first, _ = scene.apply(ESTATE, THING % 1)
     waiting, sha = scene.planned(ESTATE, SECOND)
     resources, outputs, records = cloud.resources, cloud.outputs, cloud.objects("records/")
     assert records and reserved_for_apply(cloud) == reserved
@@ -56,16 +56,21 @@ def story(scene, programs, release):
 
     shown = scene.look(ESTATE, waiting["run"])
     assert shown["plan_digest"] == waiting["plan_digest"] and "test_thing.two" in shown["text"], shown
+    if "BeginJob" not in released["States"]:
+        # The conversion to the board replaces a waiting run. The five-minute check starts the new one.
+        cloud.invoke("Report", {"reconcile": {"id": "1" * 32}, "machine": cloud.machine})
+        scene.wait(ESTATE, waiting["run"], "superseded")
+        waiting = planned_again(scene, ESTATE, first["run"], waiting["run"])
+        assert "the deployment was upgraded" in json.dumps(waiting) and waiting["changes"] == shown["changes"], waiting
     applied = scene.wait(ESTATE, scene.approve(waiting), "applied")
-    # The run continues in the definition that it started with.
-    assert runners(applied, "apply") == (["lambda", "codebuild"] if had_long_runner else ["lambda"]), applied
+    assert runners(applied, "apply") == ["lambda", "codebuild"], applied
     scene.reported(sha, ESTATE, "success")
     assert scene.things(ESTATE)["one"][1]["size"] == 2 and "two" in scene.things(ESTATE)
-    scene.say("the run that waited is approved and applied")
+    scene.say("the push that waited is approved and applied")
 
     applied, _ = scene.apply(ESTATE, SECOND.replace("size = 2", "size = 3"))
     assert applied["changes"] == {"add": 0, "change": 1, "destroy": 0, "import": 0}, applied
-    assert "Render" in cloud.visited(applied["run"]) and scene.things(ESTATE)["one"][1]["size"] == 3
+    assert "Planned" in cloud.visited(applied["run"]) and scene.things(ESTATE)["one"][1]["size"] == 3
     scene.say("a new push is planned from the old records and applied")
 
     scene.github.branches["change"] = scene.github.branches["main"]

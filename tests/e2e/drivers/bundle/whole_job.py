@@ -83,7 +83,7 @@ class Job:
         pause = self.approve(run) if self.needs_approval else 0
         self.cloud.wait_until_idle()
         entered = {event["stateEnteredEventDetails"]["name"]: event["timestamp"].timestamp()
-                   for event in self.cloud.history(run) if "stateEnteredEventDetails" in event}
+                   for event in self.cloud.events_of(run) if "stateEnteredEventDetails" in event}
         figures = collections.Counter({"Total": entered["Announce"] - began - pause})
         invoked = {}
         for line in TIMELINE.read_text().splitlines():

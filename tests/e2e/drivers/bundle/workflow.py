@@ -6,19 +6,23 @@
 
 import concurrent.futures
 import functools
+import gzip
 import json
 import os
 import pathlib
 import re
 import sys
 import traceback
+import uuid
 
 import guide
+import isolation
 import main_job
 import team
 import units
+import waits
 from cases import CASES, ONE
-from cloud import ROOT, SOAK, until
+from cloud import ROOT, SOAK, client, until
 from isolation import SESSION
 from scene import APPLY_TIMEOUT, CANARIES, Scene, main
 
@@ -29,7 +33,7 @@ AT_ONCE = 4
 # Cases that need the timeout of apply to pass.
 HURRIED = {"four", "killed", "overrun"}
 # Cases that change the functions or the stack, so that each runs by itself.
-ALONE = ["logs", "unconfigured", "scheduled", "preview-role", "plan-role", "reads", "quotas", "off"]
+ALONE = ["logs", "unconfigured", "waits", "scheduled", "preview-role", "plan-role", "reads", "quotas", "off"]
 TRIALS = ["trial", "trial-each"]
 # Cases that run only if they are named, because they need a stack in which no other run waits.
 NAMED_ONLY = [*TRIALS, "logs"]
@@ -55,11 +59,11 @@ def window(scene, estate, name):
 
 
 def cancelled_before_its_wait(scene, estate):
-    """A run is cancelled after its plan is rendered, but before it has a task token with which the API could wake it."""
+    """A run is cancelled after its plan is made, but before the board has that plan."""
     cloud = scene.cloud
     activity = cloud.states.create_activity(name="pause")["activityArn"]
     # This run never needs the state Validate, which therefore serves as a pause that the test ends.
-    cloud.alter(Render={"Next": "Validate"}, Validate={"Resource": activity, "ResultPath": None, "Next": "RenderAnswer"})
+    cloud.alter(PlanAnswer={"Default": "Validate"}, Validate={"Resource": activity, "ResultPath": None, "Next": "Planned"})
     run, _ = scene.pushed(estate, ONE % 5)
     until("the pause", lambda: "Validate" in cloud.visited(run))
     token = cloud.states.get_activity_task(activityArn=activity)["taskToken"]
@@ -68,8 +72,25 @@ def cancelled_before_its_wait(scene, estate):
     cloud.states.send_task_success(taskToken=token, output='{"Payload": {}}')
     scene.wait(estate, run, "cancelled")
     cloud.wait_for_end(run)
-    assert {"WaitForApproval", "Cancelled"} <= set(cloud.visited(run)), cloud.visited(run)
-    assert cloud.visited(run)[-1] == "Done", "a failed execution raises an alarm"
+    assert "Planned" in cloud.visited(run) and not cloud.has_asked(run), cloud.visited(run)
+    assert {execution["status"] for execution in cloud.executions_of(run)} == {"SUCCEEDED"}, "a failed execution raises an alarm"
+    scene.announced(run)
+
+
+def expired(scene, estate):
+    """The five-minute check ends a run whose plan has not been approved in time."""
+    scene.create_branches()
+    with isolation.settings(scene.cloud, lambda text: re.sub(r"(?m)^\[plans\]\n(.+\n)*", "", text) + '\n[plans]\nexpiry = "1s"\n'):
+        run, _ = scene.pushed(estate, ONE % 1)
+        until("the request for an approval", lambda: scene.cloud.has_asked(run), pause=1)
+
+    def is_expired():
+        check = uuid.uuid4().hex
+        assert last_state(scene, check, {"reconcile": {"id": check}}) == "Done"
+        return scene.look(estate, run)["status"] != "waiting_for_approval"
+
+    until("the expiry of the plan", is_expired, pause=1)
+    assert scene.wait(estate, run, "timed_out")["plan_digest"]
 
 
 def altered(scene, estate):
@@ -81,9 +102,7 @@ def altered(scene, estate):
         return {"Parameters": {**parameters, "FunctionName": absent}}
 
     absent = "arn:aws:lambda:us-east-1:000000000000:function:absent"
-    alter(WaitForApproval={"TimeoutSeconds": 10})
-    run, _ = scene.pushed(estate, ONE % 1)
-    assert scene.wait(estate, run, "timed_out")["plan_digest"]
+    expired(scene, estate)
     cancelled_before_its_wait(scene, estate)
     alter(Plan=function("Plan", absent))
     run, sha = scene.pushed(estate, ONE % 2)
@@ -97,13 +116,6 @@ def altered(scene, estate):
     run, _ = scene.pushed(estate, ONE % 4)
     event = scene.announced(run)
     assert event["detail-type"] == "Run ended without a report" and event["detail"]["outcome"] == "failed", event
-    told = {"answer": "failed", "host": {"response": {"code": "overtaken"}}}
-    alter(Plan=function("Plan", absent), Report={"ResultSelector": told})
-    run, _ = scene.pushed(estate, ONE % 6)
-    event = scene.announced(run)
-    assert event["detail"]["code"] == "overtaken", (event, scene.cloud.visited(run))
-    scene.cloud.wait_for_end(run)
-    assert "Overtaken" in scene.cloud.visited(run), scene.cloud.visited(run)
     # A sweep of no estates, as somebody who may administer the stack starts it.
     alter(ReportDrift=function("ReportDrift", absent))
     key = "runs/~drift/none"
@@ -177,7 +189,7 @@ def assert_discreet(scene):
         "the notified address": [f"{headers} {body.decode()}" for headers, body in scene.github.told],
         "commit statuses": [json.dumps(status) for status in scene.github.statuses],
         "comments": [text for _, text in scene.github.comments.values()],
-        "states of runs": [body.decode() for body in cloud.objects("runs/").values()],
+        "states of runs": [(gzip.decompress(body) if key.endswith(".gz") else body).decode() for key, body in cloud.objects("runs/").items()],
         "notes": [body.decode() for body in cloud.objects("artifacts/notes/").values()],
         "answers and reports": scene.said,
     }
@@ -207,12 +219,21 @@ def assert_permitted():
     return "no function was denied a request to the bucket"
 
 
+def stop_scheduled_checks(cloud):
+    """Cases start the five-minute check themselves. At other moments, it would act on their unpushed commits and temporary settings."""
+    known = client("scheduler").get_schedule(Name=cloud.resources["EstateSchedules"])
+    kept = {key: known[key] for key in ("Name", "ScheduleExpression", "FlexibleTimeWindow", "Target")}
+    client("scheduler").update_schedule(**kept, State="DISABLED")
+
+
 def run(programs, folder):
     left_out = NAMED_ONLY if SOAK or "EVERY_CASE" in os.environ else [*NAMED_ONLY, *REPETITIONS]
     wanted = sys.argv[2:] or ["main", *(name for name in CASES if name not in left_out), "altered"]
     estates = {name: CASES[name][1] if name in CASES else "" for name in wanted if name != "guide"}
     if "ordered" in wanted:
         estates[team.UPSTREAM] = None
+    if "waits" in wanted:
+        estates[waits.UPSTREAM] = waits.SETTINGS
     if "units" in wanted:
         estates |= dict.fromkeys(units.CHAIN, units.SETTINGS)
         estates["units"] += units.tool(folder)
@@ -220,6 +241,7 @@ def run(programs, folder):
     scene = Scene(programs, folder, estates, first=guide.follow if "guide" in wanted else None,
                   more_settings=team.set_up if "ordered" in wanted else None)
     scene.say("template.yaml is deployed")
+    stop_scheduled_checks(scene.cloud)
     failures = []
 
     def case(name, work, *arguments):

@@ -341,7 +341,7 @@ class ThreeEstates(Scenario):
         server.send(*self.host.delivery("push", push | {"sender": {"login": "grace"}}))
         run = server.result("network", self.host.main)
         server.api(f"/runs/{run['run']}/reject", {"estate": "network", "plan_digest": run["plan_digest"]})
-        self.assertEqual(server.result("database", self.host.main)["code"], "blocked")
+        server.until("the wait of database", lambda: server.runs("database")[0].get("waits_for") == "network")
 
         def waiting(estate, other_than):
             runs = [it for it in server.runs(estate) if it["status"] == WAITING and it["run"] != other_than["run"]]

@@ -11,6 +11,7 @@ mod logs;
 mod output;
 mod pacing;
 mod planning;
+mod restore_board;
 mod retry;
 mod rollback;
 mod rollout;
@@ -25,6 +26,7 @@ pub(super) use apply::apply;
 pub(super) use inspect::inspect;
 pub(super) use list::{DeployedRuns, deployed_runs, list};
 pub(super) use logs::logs;
+pub(super) use restore_board::restore_board;
 pub(super) use retry::retry;
 pub(super) use rollback::rollback;
 pub(super) use rollout::rollout;
@@ -148,8 +150,9 @@ async fn confirm_plan(
                 "It is waiting for another run. To end it, and any early approval, use \"{PLUMB} cancel {run}\"."
             ),
             Some(upstream) => format!(
-                "It is waiting for run {} of the estate {}, and will be planned after that run has succeeded. Approve that run first if it needs an approval, or approve both with \"{PLUMB} rollout -approve\".",
-                upstream.run, upstream.estate
+                "It is waiting for {}the estate {}, and will be planned after that has applied its changes. Approve that run first if it needs an approval, or approve both with \"{PLUMB} rollout -approve\".",
+                upstream.run.as_ref().map(|run| format!("run {run} of ")).unwrap_or_default(),
+                upstream.estate
             ),
         };
         let detail = format!("Run {run} has no plan to {verb}. {reason}");

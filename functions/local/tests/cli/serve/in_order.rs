@@ -1,8 +1,7 @@
 //! Estates that depend on each other are applied in order.
 
 use super::rollouts::plumb;
-use super::team::{Team, assert_says};
-use serde_json::Value;
+use super::team::{Team, assert_says, waits_for};
 
 pub(super) fn network(vpc: &str, note: &str) -> String {
     format!(
@@ -22,10 +21,6 @@ resource "terraform_data" "it" {{ input = "{name} in ${{data.terraform_remote_st
 output "id" {{ value = terraform_data.it.output }}
 "#
     )
-}
-
-fn waits_for(estate: &str) -> impl Fn(&Value) -> bool {
-    move |run| run["waiting_for"]["estate"] == estate
 }
 
 #[test]
@@ -92,7 +87,7 @@ fn a_rollback_waits_for_an_estate_that_only_follows_it() {
 }
 
 #[test]
-fn a_run_is_blocked_with_the_reason_and_can_be_cancelled_while_it_waits() {
+fn a_run_names_what_it_waits_for_and_can_be_cancelled_meanwhile() {
     let after = "depends_on = [\"network\"]";
     let team = Team::new(&[("network", "", ""), ("service", after, ""), ("batch", after, "")]);
     let own = network("own", "");
@@ -104,13 +99,12 @@ fn a_run_is_blocked_with_the_reason_and_can_be_cancelled_while_it_waits() {
     team.run_where("batch", |run| run["status"] == "cancelled");
 
     let declined = team.decide(&team.waiting("network"), "reject", "declined");
-    let blocked = team.run_where("service", |run| run["status"] == "failed");
-    assert_eq!(
-        (&blocked["code"], &blocked["blocked_by"]["run"]),
-        (&"blocked".into(), &declined["run"])
-    );
-    assert_says(&blocked, "upstream estate network ended as \"cancelled (rejected)\"");
-    assert_says(&blocked, "submit -remote=http");
+    let queued = team.run_where("service", |run| run["waiting_for"]["run"] == declined["run"]);
+    assert_says(&queued, "the upstream estate network");
+
+    team.succeed("olga", "network", &["retry", declined["run"].as_str().unwrap()]);
+    team.apply("network");
+    assert_eq!(team.apply("service")["run"], queued["run"]);
 }
 
 #[test]

@@ -131,7 +131,7 @@ fn all_estates_are_submitted_in_their_order() {
     let failed = plumb(&team, "grace", &["submit", "-all", "-apply", "-json"]);
     assert_eq!(failed.code, 1);
     assert_eq!(&failed.json()["not_started"], &json!(["app"]));
-    assert_eq!(team.runs("app"), [Value::Null; 0]);
+    assert!(team.runs("app").iter().all(|run| run["kind"] != "submitted"));
 
     // After the failed run, that deployment would start its own runs for the next commit.
     let team = Team::new(&estates);

@@ -2,10 +2,8 @@
 
 use super::in_order::{network, reader};
 use super::rollouts::plumb;
-use super::team::{Team, assert_says};
+use super::team::{Team, assert_says, waits_for};
 use serde_json::Value;
-use std::thread::sleep;
-use std::time::{Duration, Instant};
 
 const ONE: &str = "resource \"terraform_data\" \"a\" {}\n";
 const TWO: &str = "resource \"terraform_data\" \"a\" {}\nresource \"terraform_data\" \"b\" {}\n";
@@ -100,12 +98,11 @@ fn a_rollback_removes_objects_downstream_first() {
     let team = layers_with_new_objects();
     roll_back(&team, &[]);
     team.waiting("app");
-    for estate in ["network", "data"] {
-        let waiting = team.run_where(estate, |run| {
-            run["waiting_for"]["estate"] == "app" && run["preparing_to_wait"] != true
-        });
-        assert_says(&waiting, "of app, which may still use what this rollback removes");
-    }
+    let [network, _] = ["network", "data"].map(|estate| {
+        team.run_where(estate, |run| waits_for("app")(run) && run["preparing_to_wait"] != true)
+    });
+    let approved_early = team.decide(&network, "approve", "planned");
+    assert_says(&approved_early, "of app, which may still use what this run removes");
 
     let approved = plumb(&team, "grace", &["rollout", "-approve", "HEAD~1"], "yes\n");
     assert_eq!(approved.code, 0, "{}", approved.stderr);
@@ -134,20 +131,22 @@ fn a_rollback_removes_objects_downstream_first() {
 }
 
 #[test]
-fn a_rejected_rollback_downstream_blocks_the_removal() {
+fn a_rollback_that_is_rejected_downstream_removes_nothing() {
     let team = layers_with_new_objects();
     roll_back(&team, &[]);
     team.decide(&team.waiting("app"), "reject", "declined");
     for estate in ["data", "network"] {
-        let blocked = team.run_where(estate, |run| run["code"] == "blocked");
-        assert_says(&blocked, "A rollback does not start again by itself");
+        team.run_where(estate, |run| run["status"] == "superseded");
+        team.run_where(estate, |_| status(&team, estate)["state"] == "up_to_date");
+        assert!(
+            team.runs(estate)
+                .iter()
+                .all(|run| run["changes"]["destroy"] != 1 || run["status"] == "superseded")
+        );
     }
 
-    // A failure in the second of a request blocks it too.
-    let failed = Instant::now();
     roll_back(&team, &["app"]);
     team.apply("app");
-    sleep(Duration::from_secs(1).saturating_sub(failed.elapsed()));
     roll_back(&team, &["network"]);
     assert_says(&team.waiting("network"), "downstream of this one: data. They may still use");
 }

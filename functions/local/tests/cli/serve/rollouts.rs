@@ -1,6 +1,6 @@
 //! `plumb rollout`, and overrides of stages from the command line.
 
-use super::team::Team;
+use super::team::{Team, waits_for};
 use crate::scene::CommandOutput;
 use serde_json::json;
 
@@ -97,7 +97,7 @@ fn a_rollback_neither_waits_for_a_newer_rollout_nor_renames_an_unfinished_one() 
 }
 
 #[test]
-fn a_rollback_that_brings_a_waiting_change_waits_for_its_upstream_run() {
+fn an_older_commit_that_brings_a_waiting_change_waits_for_its_upstream_run() {
     let team = team();
     let commits = [&[("network", ONE), ("app", ONE)][..], &[("app", TWO)], &[("app", "")]];
     let [_, second, _] = commits.map(|files| {
@@ -108,7 +108,7 @@ fn a_rollback_that_brings_a_waiting_change_waits_for_its_upstream_run() {
     });
 
     team.succeed("olga", "app", &["submit", "-apply", &second]);
-    team.run_where("app", |run| run["rollback_of"].is_string() && run["waits_for"] == "network");
+    team.run_where("app", |run| run["kind"] == "submitted" && run["waits_for"] == "network");
 }
 
 #[test]
@@ -116,10 +116,10 @@ fn going_ahead_of_a_stage_takes_the_option_override() {
     let team = team();
     team.push(&[("network", ONE), ("live", ONE)]);
     team.decide(&team.waiting("network"), "reject", "declined");
-    team.run_where("live", |run| run["code"] == "blocked");
+    team.run_where("live", waits_for("network"));
     team.push(&[("live", TWO)]);
     let head = team.git(&["rev-parse", "HEAD"]);
-    team.run_where("live", |run| run["commit"]["sha"] == head && run["code"] == "blocked");
+    team.run_where("live", |run| run["commit"]["sha"] == head && waits_for("network")(run));
     team.succeed("olga", "live", &["submit", "-apply", "main"]);
     let run = team.waiting("live")["run"].as_str().unwrap().to_owned();
 
@@ -143,7 +143,7 @@ fn retrying_a_stage_estate_by_estate_does_not_repeat_the_next_stage_each_time() 
     let team = Team::new(&estates);
     team.push(&estates.iter().map(|(name, ..)| (*name, ONE)).collect::<Vec<_>>());
     let declined = staging.map(|name| team.decide(&team.waiting(name), "reject", "declined"));
-    team.run_where("live", |run| run["code"] == "blocked");
+    team.run_where("live", |run| run["waiting_for"].is_object());
 
     for (name, run) in staging.into_iter().zip(&declined) {
         team.succeed("grace", name, &["retry", run["run"].as_str().unwrap()]);
@@ -151,7 +151,7 @@ fn retrying_a_stage_estate_by_estate_does_not_repeat_the_next_stage_each_time() 
     }
     team.waiting("live");
     let runs = team.runs("live");
-    assert!(runs.len() <= 3, "{runs:#?}");
+    assert_eq!(runs.len(), 1, "{runs:#?}");
 }
 
 #[test]
@@ -167,7 +167,7 @@ fn a_revert_in_one_stage_is_noticed_on_a_merged_branch() {
     team.apply("live");
     team.push(&[("app", &open), ("live", &open)]);
     team.decide(&team.waiting("app"), "reject", "declined");
-    team.run_where("live", |run| run["code"] == "blocked");
+    team.run_where("live", waits_for("app"));
 
     team.git(&["checkout", "-qb", "side"]);
     team.commit(&[("app", &closed)]);

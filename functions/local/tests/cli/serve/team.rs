@@ -183,3 +183,7 @@ impl Team {
 pub(super) fn assert_says(run: &Value, words: &str) {
     assert!(run["text"].as_str().unwrap().contains(words), "{words:?} is not in {run:#}");
 }
+
+pub(super) fn waits_for(estate: &str) -> impl Fn(&Value) -> bool {
+    move |run| run["waiting_for"]["estate"] == estate
+}

@@ -12,13 +12,11 @@
 
 mod announcement;
 mod carried;
-mod carried_notifier;
 mod chat;
 mod chat_webhook;
 mod combined_status;
 mod early_plan;
 pub(super) mod expecting;
-mod later_result;
 mod lease;
 mod message;
 mod pacing;
@@ -41,7 +39,7 @@ use super::sweep_report::SweepReport;
 use crate::signature::signature;
 use async_trait::async_trait;
 use aws_config::SdkConfig;
-use carried_notifier::CarriedNotifier;
+use carried::CarriedNotifier;
 use chat::ChatNotifier;
 use engine_model::environment::clock::moment;
 use futures::future::try_join_all;
@@ -51,10 +49,11 @@ use providers::https::Https;
 use records::StoreError;
 use run_model::host_error::{HostError, HostErrorKind, RepositoryError};
 use run_model::kind::RunKind;
-use run_model::reference::{Answer, Mode, RunReference};
+use run_model::reference::{Answer, RunReference};
 use run_model::run::Run;
 use run_model::source::Commit;
 use run_model::status::Status;
+use run_model::trial::is_trial;
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
 use run_store::states::{RunStateError, RunStates};
@@ -286,29 +285,21 @@ impl Outbox {
     }
 
     /// Turns on batching, so that the runs of all estates for one commit share a few notifications.
-    /// The caller must then call [`Outbox::record_order`] whenever a run is held, allowed to plan
-    /// or followed up, and [`Outbox::start_executions`] at the end of each invocation.
+    /// The caller must then call [`Outbox::record_order`] whenever a run is held or allowed to plan,
+    /// and [`Outbox::start_executions`] at the end of each invocation.
     #[must_use]
     pub fn batching(self) -> Outbox {
         Outbox { pace: Pace::Batched, ..self }
     }
 
-    /// Records that a run has to wait for other estates, may plan, or has started its follow-up
-    /// runs, and updates its commit's statuses and comments accordingly. Returns the notifications
+    /// Records that a run has to wait for other estates or may plan,
+    /// and updates its commit's statuses and comments accordingly. Returns the notifications
     /// that failed.
     pub async fn record_order(
         &self,
         run: &RunReference,
         kind: EventKind,
     ) -> Result<Option<NotifyError>, StepError> {
-        // The commit of a preview that a comment has requested is known only after `fetch`.
-        if run.mode == Mode::Plan && kind == EventKind::Admitted {
-            return Ok(self.announce_preview(run).await?);
-        }
-        // A preview waits for no person, so it counts as running until its report.
-        if matches!(run.mode, Mode::Drift | Mode::Plan) {
-            return Ok(None);
-        }
         let state = self.states.read_run(&run.estate, &run.run).await?;
         let progress = tally_notifier::progress(&state, kind);
         if progress.tallies.is_empty() {
@@ -350,6 +341,9 @@ impl Outbox {
         state: &Run,
     ) -> Vec<Result<Box<dyn Notifier>, NotifyError>> {
         let mut recipients: Vec<Result<Box<dyn Notifier>, NotifyError>> = Vec::new();
+        if is_trial(&state.estate.0) {
+            return recipients;
+        }
         if TallyId::all_of(&state.request).is_empty() {
             if reported_commit(&self.hosts, state).is_some() {
                 let kind = StatusKind::for_run(state);

@@ -8,22 +8,24 @@ mod entry;
 mod handover;
 mod proposal;
 mod waiting;
+mod waking;
 
 pub use entry::enlist;
 pub(crate) use handover::{keep_outputs, was_premature};
 pub(crate) use proposal::ProposedOrder;
 
-use super::estate_record::EstateRecord;
-use super::gate::{log_block, log_wait};
 use super::graph::Graph;
-use super::owed::follow_up_id;
 use super::{Coordinator, OrderAnswer, PARALLELISM};
 use backends::planned_outputs::PlannedOutputs;
+use engine_model::environment::identifiers::RunId;
 use entry::{Ending, Entry, Phase};
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use handover::{Handover, Reader, outputs_of};
+use run_model::board::Board;
 use run_model::codes::{BLOCKED, UNTOUCHED};
+use run_model::ids::derived_id;
 use run_model::kind::RunKind;
+use run_model::order::AwaitedEstate;
 use run_model::order::{Blocker, Cause, Rollout, UpstreamRun};
 use run_model::origin::Origin;
 use run_model::reference::{EstateReference, ReportInvocation};
@@ -33,6 +35,7 @@ use run_model::state::NewRun;
 use run_model::status::Status;
 use run_step::error::StepError;
 use run_step::step::refuse_stopped;
+use run_store::board::BoardStore;
 use run_store::states::RunStateError;
 use std::collections::BTreeSet;
 
@@ -64,14 +67,14 @@ impl Coordinator<'_> {
         progress.waiting_for = None;
         match self.open_preview(run, &rollout, &graph).await? {
             Some(upstream) if self.may_wait(run) => {
-                log_wait(&upstream);
+                tracing::info!(other_estate = %upstream.estate.0, other_run = %upstream.run, "the run waits for another");
                 answer = OrderAnswer::Waiting;
-                progress.waiting_for = Some(upstream);
+                progress.waiting_for =
+                    Some(AwaitedEstate { estate: upstream.estate, run: Some(upstream.run) });
             }
             Some(upstream) => {
                 answer = OrderAnswer::Failed { code: BLOCKED.to_owned() };
                 let blocker = Blocker::new(upstream.estate, upstream.run, None, None);
-                log_block(&blocker);
                 progress.blocked_by = Some(blocker);
             }
             None => progress.awaited = Some(self.admit_preview(run, commit, &graph).await?),
@@ -156,7 +159,9 @@ impl Coordinator<'_> {
         if (outputs.is_none() && proposal.reached.is_empty()) || self.is_replaced(ended).await? {
             return Ok(Vec::new());
         }
-        let graph = proposal.graph(states, &self.deployment).await?;
+        let board = BoardStore::new(states).read_or_empty().await?;
+        let graph = Graph::from_board(&board, &self.deployment)
+            .with_proposed(&proposal.dependencies, &self.deployment);
         let readers: Vec<EstateReference> = self
             .deployment
             .following(&commit.repository, &commit.branch)
@@ -166,7 +171,7 @@ impl Coordinator<'_> {
             .collect();
         let checks: Vec<_> = readers
             .iter()
-            .map(|reader| self.uses(ended, &graph, reader, outputs.as_ref()))
+            .map(|reader| self.uses(ended, &board, &graph, reader, outputs.as_ref()))
             .collect();
         let uses: Vec<bool> = iter(checks).buffered(PARALLELISM).try_collect().await?;
         // An estate that was reached before may have used an earlier plan of these outputs.
@@ -202,17 +207,17 @@ impl Coordinator<'_> {
     async fn uses(
         &self,
         ended: &Ended<'_>,
+        board: &Board,
         graph: &Graph,
         reader: &EstateReference,
         outputs: Option<&PlannedOutputs>,
     ) -> Result<bool, RunStateError> {
         let Some(outputs) = outputs else { return Ok(false) };
-        let ledger = self.states.stored_ledger(reader).await?;
-        if ledger.is_some_and(|ledger| ledger.is_destroyed()) {
+        if board.is_destroyed(reader) {
             return Ok(false);
         }
         let Some(changed) = outputs.names() else { return Ok(true) };
-        // The record has the branch's uses. A preview that has planned too early may have others.
+        // The board has the branch's uses. A preview that has planned too early may have others.
         let entry = Entry::read(&self.states, &ended.rollout, reader).await?;
         let has_planned = entry.is_some_and(|entry| match entry.phase {
             Phase::Pending => false,
@@ -222,7 +227,7 @@ impl Coordinator<'_> {
         if has_planned || !graph.has_read(reader, &ended.run.estate) {
             return Ok(!changed.is_empty());
         }
-        Ok(EstateRecord::read(&self.states, reader).await?.uses.any_of(&changed))
+        Ok(board.used_outputs(reader).is_none_or(|used| used.any_of(&changed)))
     }
 
     /// Begins a preview of a reader, unless it has one that has yet to plan.
@@ -300,4 +305,8 @@ impl Coordinator<'_> {
         origin.cause = Some(cause);
         Ok(self.states.begin_run(origin).await?.0)
     }
+}
+
+fn follow_up_id(estate: &EstateReference, cause: &Cause) -> RunId {
+    derived_id(&["follow-up", cause.after.run.as_str(), estate.0.as_str()])
 }

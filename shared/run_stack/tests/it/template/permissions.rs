@@ -226,9 +226,9 @@ fn no_function_can_get_its_own_plan_applied() {
     assert_eq!(writers("records/ESTATE/r/i/a"), "apply");
     assert_eq!(writers("runs/ESTATE/RUN/approval"), "api report");
     assert_eq!(writers("runs/~origins/ESTATE/RUN"), "api fetch report");
-    assert_eq!(writers("runs/~ledger/estates/ESTATE.json"), "api fetch report");
+    assert_eq!(writers("runs/~ledger/records/ESTATE.json"), "api fetch report");
     assert_eq!(writers("runs/~ledger/branches/logs/ID.json"), "api fetch report");
-    assert_eq!(writers("runs/~ledger/edits/ID.json"), "fetch");
+    assert_eq!(writers("runs/~ledger/edits/ID.json"), "report");
     assert_eq!(writers("settings/deployment.toml"), "");
     for row in table("| Key | Contents | Read by | Written by |") {
         assert_eq!(row[3].contains("preview"), row[0] == "artifacts/~previews/DIGEST", "{row:?}");

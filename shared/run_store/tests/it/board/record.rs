@@ -163,6 +163,20 @@ fn a_burst_takes_few_writes_and_then_a_writer_is_alone_again() {
 }
 
 #[test]
+fn a_late_write_of_a_turn_cannot_follow_the_retry_of_its_sender() {
+    run(async |bucket| {
+        let plans = bucket.create_and_push().await;
+        bucket.burst(&plans).await;
+        let key = keys::board().unwrap();
+        let with_inbox = bucket.records.get(&key).await.unwrap().unwrap().version;
+        bucket.time.sleep(Duration::from_secs(61)).await;
+        bucket.burst(&plans[..1]).await;
+        let late = bucket.records.put_if_version(&key, "late".into(), &with_inbox).await;
+        assert!(late.is_err_and(|error| error.is_conflict()));
+    });
+}
+
+#[test]
 fn a_writer_gives_up_in_time_if_others_always_come_first() {
     run(async |bucket| {
         bucket.create_and_push().await;

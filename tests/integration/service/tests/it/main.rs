@@ -5,6 +5,7 @@
 mod api;
 mod day;
 mod events;
+mod functions;
 mod generated;
 mod identity;
 mod planned;

@@ -69,8 +69,8 @@ async fn an_advisory_policy_is_a_line_and_one_that_agrees_another() {
         let (_folder, scene) = governed(script, extra_settings);
         let run = scene.begin("r1", Mode::Deploy).await;
         let run = success(scene.fetch(&run, FILES).await);
-        let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("{script}") };
-        let report = scene.report(&run, Outcome::Waiting, None).await;
+        let run = scene.plan_for_approval(&run).await;
+        let report = scene.current_report(&run).await;
         assert_eq!(report.status, Status::WaitingForApproval);
         let report_text = report.text.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(report_text.contains(says), "{script}: {}", report.text);

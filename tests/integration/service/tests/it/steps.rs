@@ -2,6 +2,7 @@
 
 mod accepted_drift;
 mod affected;
+mod authors;
 mod catalog;
 mod confinement;
 mod dependencies;
@@ -12,6 +13,7 @@ mod google_federation;
 mod hosted;
 mod inputs;
 mod invocation_settings;
+pub(crate) mod jobs;
 mod lifecycle;
 mod live;
 mod long_runner;
@@ -36,15 +38,17 @@ mod trial;
 mod workload;
 
 use async_trait::async_trait;
-use engine_model::environment::identifiers::{Principal, RunId};
+use engine_model::environment::identifiers::RunId;
 use engine_model::record_format::key::EstateName;
 use hosted::Hosted;
+use jobs::{Started, to_fetch};
 use long_runner::{invocation, lambda, stays, unhurried};
 use modules::Reach;
 use providers::SchemaCache;
 use providers::https::HttpsClient;
 use providers::plugin::watchdog::WatchdogCommand;
 use run_control::fetch::module_installation::ModuleNetwork;
+use run_control::jobs::JobAnswer;
 use run_control::notify::{Notifier, NotifyError, Report, SweepReport};
 use run_control::render::RenderInvocation;
 use run_model::author::Author;
@@ -53,17 +57,16 @@ use run_model::reference::{
 };
 use run_model::run::Run;
 use run_model::run::StoredRun;
-use run_model::source::{Commit, RunSource};
+use run_model::source::{Commit, Revision, RevisionName, RunSource};
 use run_model::state::NewRun;
 use run_step::environment::function::FunctionEnvironment;
 use run_step::environment::local::Handover;
 use run_step::environment::provider_mirror::UnpackedChecksums;
 use run_step::error::StepError;
-use run_store::approval;
-use run_store::approval::Decision;
 use run_worker::apply::apply_on;
 use run_worker::plan::plan_on;
 use run_worker::validate::validate_on;
+use serde::Serialize;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
@@ -104,6 +107,7 @@ fn commit() -> Commit {
 pub(crate) struct Scene {
     folder: tempfile::TempDir,
     pub(crate) environment: FunctionEnvironment,
+    pub(crate) started: Started,
     answers: Mutex<Vec<String>>,
 }
 
@@ -127,12 +131,12 @@ pub(crate) fn scene(deployment: &str) -> Scene {
         handover: Handover::default(),
     };
     std::fs::write(root.join("deployment"), deployment).unwrap();
-    Scene { folder, environment, answers: Mutex::default() }
+    Scene { folder, environment, started: Started::default(), answers: Mutex::default() }
 }
 
 /// Polls a step on a stack at least as large as a function's. In an unoptimized build, a step needs
 /// most of a test thread's.
-fn on_own_stack<T>(step: impl Future<Output = T>) -> impl Future<Output = T> {
+pub(crate) fn on_own_stack<T>(step: impl Future<Output = T>) -> impl Future<Output = T> {
     const SIZE: usize = 8 << 20;
     let mut step = Box::pin(step);
     std::future::poll_fn(move |cx| stacker::maybe_grow(SIZE, SIZE, || step.as_mut().poll(cx)))
@@ -161,8 +165,23 @@ impl Scene {
         stores.runs().await.unwrap()
     }
 
+    /// Records a run of the branch's head. One that may apply is submitted, because the board gives
+    /// a push only one run.
     pub(crate) async fn begin(&self, run: &str, mode: Mode) -> RunReference {
-        self.begin_at(run, mode, RunSource::Commit(commit())).await
+        let Commit { repository, branch, .. } = commit();
+        let head = Revision { repository, name: RevisionName::Ref(branch.clone()), branch };
+        let source = match mode {
+            Mode::Deploy => RunSource::Revision(head),
+            _ => RunSource::Commit(commit()),
+        };
+        self.begin_at(run, mode, source).await
+    }
+
+    /// Records the run of the push that has created the branch.
+    pub(crate) async fn push(&self) -> RunReference {
+        let estate = EstateReference(EstateName::new("network").unwrap());
+        let run = run_model::ids::run_of(&commit(), &estate, Mode::Deploy, None);
+        self.begin_at(run.as_str(), Mode::Deploy, RunSource::Commit(commit())).await
     }
 
     async fn begin_at(&self, run: &str, mode: Mode, source: RunSource) -> RunReference {
@@ -183,7 +202,7 @@ impl Scene {
         states.begin_run(states.new_origin(&new)).await.unwrap().0.reference()
     }
 
-    fn record_answer(&self, answer: Answer) -> Answer {
+    fn record_answer<T: Serialize>(&self, answer: T) -> T {
         let text = serde_json::to_string(&answer).unwrap();
         self.answers.lock().unwrap().push(text);
         answer
@@ -202,8 +221,16 @@ impl Scene {
         self.fetch_from(&Hosted::with(files), run).await
     }
 
+    /// A run that may apply is first put on the board, unless it has its job.
     async fn fetch_from(&self, hosted: &Hosted, run: &RunReference) -> Result<Answer, StepError> {
-        let invocation = Invocation { run: run.clone() };
+        let mut run = run.clone();
+        if run.mode == Mode::Deploy && run.job.is_none() {
+            run = match to_fetch(self.begin_job(hosted, &run).await?) {
+                Ok(run) => run,
+                Err(end) => return Ok(*end),
+            };
+        }
+        let invocation = Invocation { run };
         let https =
             Arc::new(HttpsClient::new(Duration::from_secs(120)).with_first_pause(Duration::ZERO));
         // The servers that tests fetch from are on this machine.
@@ -211,22 +238,50 @@ impl Scene {
         run_control::fetch::fetch(&self.environment, hosted, &network, invocation).await
     }
 
+    /// Plans a run that then needs no approval, and returns the response of `plan`. The board
+    /// hears of it if the run may apply.
     pub(crate) async fn plan(&self, run: &RunReference) -> Answer {
-        self.record_answer(self.try_to_plan(run).await.unwrap())
+        let answer = self.record_answer(self.try_to_plan(run).await.unwrap());
+        if run.mode == Mode::Deploy {
+            let next = self.planned(run, &answer).await;
+            match answer {
+                Answer::Success { .. } => {
+                    assert!(matches!(next, JobAnswer::Apply { .. }), "{next:?}")
+                }
+                _ => assert!(matches!(next, JobAnswer::Ended { .. }), "{next:?}"),
+            }
+        }
+        answer
     }
 
+    /// Plans a run that then waits for an approval.
+    pub(crate) async fn plan_for_approval(&self, run: &RunReference) -> RunReference {
+        let answer = self.record_answer(self.try_to_plan(run).await.unwrap());
+        self.await_approval(run, &answer).await
+    }
+
+    async fn await_approval(&self, run: &RunReference, response: &Answer) -> RunReference {
+        match self.planned(run, response).await {
+            JobAnswer::AwaitsApproval { run } => run,
+            other => panic!("{other:?} {}", self.current_report(run).await.text),
+        }
+    }
+
+    /// Passes on the response of `plan` that names the plan of `run`.
+    async fn render(&self, run: &RunReference) -> JobAnswer {
+        let trusted = RunReference { plan: None, ..run.clone() };
+        self.planned(&trusted, &Answer::Success { run: run.clone() }).await
+    }
+
+    /// Calls only the `plan` function.
     pub(crate) async fn try_to_plan(&self, run: &RunReference) -> Result<Answer, StepError> {
         on_own_stack(plan_on(&self.environment, invocation(run), &unhurried(self))).await.map(stays)
     }
 
-    /// Renders the plan that `run` names.
-    async fn render(&self, run: &RunReference) -> Answer {
-        self.render_response(run, serde_json::json!({"run": run})).await
-    }
-
+    /// Renders a preview.
     async fn render_response(&self, run: &RunReference, response: serde_json::Value) -> Answer {
         let invocation = RenderInvocation { run: run.clone(), response };
-        run_control::render::render(&self.environment, invocation, None).await.unwrap().answer
+        run_control::render::render(&self.environment, invocation).await.unwrap()
     }
 
     async fn validate(&self, run: &RunReference) -> Answer {
@@ -247,47 +302,46 @@ impl Scene {
         on_own_stack(apply_on(&self.environment, invocation(run), &lambda(self))).await.map(stays)
     }
 
+    /// Ends a run, and returns its report.
     pub(crate) async fn report(
         &self,
         run: &RunReference,
         outcome: Outcome,
         code: Option<&str>,
     ) -> Report {
+        if matches!(run.mode, Mode::Deploy | Mode::Apply) {
+            self.end_job(run, outcome, code).await;
+        } else {
+            let code = code.map(str::to_owned);
+            let invocation = ReportInvocation { run: run.clone(), outcome, code, machine: None };
+            let no_recipients = async |_| Vec::new();
+            let reported =
+                run_control::report::report(&self.environment, invocation, None, no_recipients);
+            self.record_answer(reported.await.unwrap().answer);
+        }
+        self.current_report(run).await
+    }
+
+    /// The report that recipients get for a run that has ended, or waits for an approval.
+    pub(crate) async fn current_report(&self, run: &RunReference) -> Report {
+        let states = self.environment.run_states().await.unwrap();
+        let state = states.read_with_rendering(&run.estate, &run.run).await.unwrap();
         let reports = Arc::new(Mutex::new(Vec::new()));
-        let invocation = ReportInvocation {
-            run: run.clone(),
-            outcome,
-            code: code.map(str::to_owned),
-            task_token: (outcome == Outcome::Waiting).then(|| "token".to_owned()),
-            machine: None,
-        };
         let notifiers = async |_state: Run| {
             vec![
                 Ok(Box::new(Listener(reports.clone())) as Box<dyn Notifier>),
                 Err(NotifyError { to: "nobody".into(), problem: "is not there".into() }),
             ]
         };
-        let reported = run_control::report::report(&self.environment, invocation, None, notifiers)
-            .await
-            .unwrap();
-        assert_eq!(reported.failures.len(), 1, "who is not told is no reason to fail");
-        self.record_answer(reported.answer);
+        let reported =
+            run_control::report::notify(&self.environment, state, None, notifiers).await.unwrap();
+        assert_eq!(reported.failures.len(), 1, "a failed notification is no reason to fail");
         reports.lock().unwrap().pop().unwrap()
     }
 
     pub(crate) async fn state(&self, run: &RunReference) -> StoredRun {
         let states = self.environment.run_states().await.unwrap();
         states.stored_run(&run.estate, &run.run).await.unwrap()
-    }
-
-    async fn approve(&self, run: &RunReference) {
-        let states = self.environment.run_states().await.unwrap();
-        let state = self.state(run).await;
-        let plan = run.plan.clone().unwrap();
-        let grace = Principal::from_stored("grace");
-        approval::record(&states, &state.estate, &state.id, &plan, Decision::Approved, &grace)
-            .await
-            .unwrap();
     }
 }
 

@@ -1,18 +1,13 @@
-//! Runs that start no further step: a newer push has superseded them, or they started too long
+//! Runs that start no further step: a newer run has superseded them, or they started too long
 //! after their request.
 
-use crate::steps::{FILES, scene, success};
-use engine_model::environment::identifiers::RunId;
-use run_control::notify::{Notifier, NotifyError, comment};
-use run_model::reference::{Answer, Mode, Outcome, ReportInvocation};
-use run_model::run::Run;
-use run_model::run::StoredRun;
-use run_model::run::lifecycle::Event;
+use crate::steps::{FILES, Scene, scene, success};
+use run_control::jobs::JobAnswer;
+use run_control::notify::{Report, comment};
+use run_model::reference::{Answer, Mode, Outcome, RunReference};
 use run_model::status::Status;
-use run_step::error::StepError;
 use std::sync::Arc;
 use test_environment::SetClock;
-use test_runs::apply_event;
 
 const DEPLOYMENT: &str = r#"
 [repositories."github.com/acme/infra"]
@@ -20,54 +15,39 @@ const DEPLOYMENT: &str = r#"
 repository = "github.com/acme/infra"
 "#;
 
-/// Changes the state as a newer push does.
-fn give_way(state: &mut StoredRun) {
-    apply_event(state, &Event::SupersededBy(RunId::from_stored("r2")));
+/// Reports a run that the board has superseded, in the execution that it has started for that.
+async fn report_superseded(scene: &Scene, run: &RunReference) -> Report {
+    let answer = scene.resume(run).await;
+    let JobAnswer::Ended { run, outcome, code } = answer else { panic!("{answer:?}") };
+    scene.report(&run, outcome, code.as_deref()).await
 }
 
 #[tokio::test]
-async fn a_run_that_gave_way_to_a_newer_push_ends_at_its_next_step_and_says_so() {
+async fn a_run_that_gave_way_to_a_newer_one_says_so_and_ends_at_its_next_step() {
     let scene = scene(DEPLOYMENT);
-    let states = |run: &run_model::reference::RunReference| {
-        let environment = &scene.environment;
-        let run = run.clone();
-        async move {
-            let states = environment.run_states().await.unwrap();
-            states.change_run(&run.estate, &run.run, give_way).await.unwrap();
-        }
-    };
-    let begun = scene.begin("r1", Mode::Deploy).await;
-    let fetched = success(scene.fetch(&begun, FILES).await);
-    states(&fetched).await;
-    let Answer::Failed { code, run } = scene.plan(&fetched).await else { panic!("it is planned") };
-    assert_eq!(code, "superseded");
-    let report = scene.report(&run, Outcome::Failed, Some(&code)).await;
+    let run = success(scene.fetch(&scene.begin("r1", Mode::Deploy).await, FILES).await);
+    success(scene.fetch(&scene.begin("r2", Mode::Deploy).await, FILES).await);
+    let report = report_superseded(&scene, &run).await;
     assert_eq!(report.status, Status::Superseded);
-    assert!(report.text.contains("newer push") && report.text.contains("r2"), "{}", report.text);
-    let details = report.details.as_deref().unwrap();
-    assert!(details.facts.iter().any(|fact| fact.name == "Superseded by run"), "{details:?}");
+    let facts = &report.details.as_deref().unwrap().facts;
+    let successor = facts.iter().find(|fact| fact.name == "Superseded by run");
+    assert_eq!(successor.unwrap().value, "r2");
+
+    let answer = scene.try_to_plan(&run).await.unwrap();
+    assert!(matches!(answer, Answer::Failed { .. }), "{answer:?}");
+    assert_eq!(scene.planned(&run, &answer).await, JobAnswer::Done);
+    assert_eq!(scene.current_report(&run).await, report);
 }
 
 #[tokio::test]
-async fn nobody_is_asked_to_approve_what_gave_way_to_a_newer_push() {
+async fn nobody_is_asked_to_approve_what_gave_way_to_a_newer_run() {
     let scene = scene(DEPLOYMENT);
-    let run = scene.begin("r1", Mode::Deploy).await;
-    let run = success(scene.fetch(&run, FILES).await);
-    let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
-    let states = scene.environment.run_states().await.unwrap();
-    states.change_run(&run.estate, &run.run, give_way).await.unwrap();
-    let outcome = Outcome::Waiting;
-    let task_token = Some("token".to_owned());
-    let invocation =
-        ReportInvocation { run: run.clone(), outcome, code: None, task_token, machine: None };
-    let notifiers = async |_state: Run| Vec::<Result<Box<dyn Notifier>, NotifyError>>::new();
-    let response =
-        run_control::report::report(&scene.environment, invocation, None, notifiers).await;
-    let error = response.unwrap_err();
-    assert!(matches!(error, StepError::Superseded { .. }), "{error}");
-    assert_eq!(scene.state(&run).await.progress.task_token, None);
-    let report = scene.report(&run, Outcome::Superseded, None).await;
-    assert_eq!(report.status, Status::Superseded);
+    let run = success(scene.fetch(&scene.begin("r1", Mode::Deploy).await, FILES).await);
+    let answer = scene.try_to_plan(&run).await.unwrap();
+    success(scene.fetch(&scene.begin("r2", Mode::Deploy).await, FILES).await);
+    assert_eq!(scene.planned(&run, &answer).await, JobAnswer::Done);
+    assert_eq!(scene.state(&run).await.status(), Status::Planned);
+    assert_eq!(report_superseded(&scene, &run).await.status, Status::Superseded);
 }
 
 #[tokio::test]

@@ -1,7 +1,6 @@
 //! Writes the single commit status that stands for all estates of a commit, without hiding the
 //! failure of another deployment that writes the same status.
 
-mod lost_runs;
 mod own_result;
 
 use super::lease::{Last, Shared};
@@ -10,7 +9,7 @@ use super::{DeliveryError, Sender, slot};
 use crate::notify::host_update::StatusUpdate;
 use async_trait::async_trait;
 use own_result::{CommitRuns, OwnResult};
-pub(super) use own_result::{has_failure, has_uncommented_failure};
+pub(super) use own_result::{has_failure, has_uncommented_failure, progress_of};
 use records::{Key, StoreError};
 use run_model::source::Commit;
 use run_store::keys;

@@ -1,7 +1,8 @@
 //! Who may approve a retry, and a plan that every approver has a part in.
 
+use super::board::BoardWriter;
 use super::people::started;
-use super::webhooks::{github, runs};
+use super::webhooks::{delivery_of_push, github, runs};
 use super::{ADA, DIGEST, GRACE, Scene, body, reference, scene};
 use engine_model::environment::identifiers::RunId;
 use records::{Key, PutMode};
@@ -91,14 +92,16 @@ async fn a_retry_keeps_the_requester_of_a_submitted_run_from_approving() {
 #[tokio::test]
 async fn a_retry_that_has_become_a_rollback_is_the_request_of_the_person_who_retried() {
     let scene = scene().await;
-    let retry = scene.retried_by_ada(&scene.push_by(&["eve"]).await).await;
     let states = scene.environment.run_states().await.unwrap();
-    let estate = reference("network");
-    let id = RunId::from_stored(&*retry);
-    states
-        .change_origin(&estate, &id, |origin| origin.rollback = Some("b".repeat(40)))
-        .await
-        .unwrap();
+    let writer = BoardWriter { environment: &scene.environment, states: &states };
+    let failed = scene.push_by(&["eve"]).await;
+    writer.advance(&scene.state(&failed, "network").await, Status::Failed).await;
+    let later = delivery_of_push(&"b".repeat(40), &["network/main.tf"]);
+    let later = runs(&scene.answer(&later).await).remove(0);
+    writer.advance(&scene.state(&later, "network").await, Status::Applied).await;
+    let retry = scene.retried_by_ada(&failed).await;
+    let origin = states.origin(&reference("network"), &RunId::from_stored(&*retry)).await;
+    assert_eq!(origin.unwrap().unwrap().rollback, Some("b".repeat(40)));
     assert_eq!(scene.approval_by(ADA, &retry).await.status, 403);
 }
 

@@ -90,7 +90,7 @@ async fn who_may_decide_gets_a_form_that_does_and_names_what_it_does() {
     assert_eq!(approved.status, 303, "{approved:?}");
     let to = format!("../{run}?estate=network");
     assert_eq!(header(&approved.headers(), "location"), Some(&*to));
-    assert_eq!(scene.take_requests(), [format!("succeed token-of-{run}")]);
+    assert_eq!(scene.take_tasks().await, [format!("apply {run}")]);
     let shown = page(&scene, GRACE, &run).await.body;
     assert!(shown.contains("<dt>Approved by</dt>") && shown.contains(GRACE), "{shown}");
     assert!(!shown.contains("method=\"post\""), "{shown}");
@@ -103,7 +103,7 @@ async fn declining_ends_the_wait_and_the_page_says_so_at_once() {
     // An author may reject their own change.
     let declined = scene.answer(&post(ADA, &path, FORM, &form(DIGEST), &[OWN])).await;
     assert_eq!(declined.status, 303, "{declined:?}");
-    assert_eq!(scene.take_requests(), [format!("fail token-of-{run} Declined")]);
+    assert_eq!(scene.take_tasks().await, [format!("report {run} Declined")]);
     // The decision is recorded, but the run's status has not changed yet.
     assert_eq!(scene.state(&run, "network").await.status(), Status::WaitingForApproval);
     let shown = page(&scene, GRACE, &run).await.body;
@@ -225,7 +225,7 @@ async fn what_comes_from_here_or_from_a_program_is_taken() {
         let request = ApiRequest { authentication, address: api, ..request };
         let response = scene.answer(&request).await;
         assert_eq!(response.status, status, "{content} {extra_headers:?}: {response:?}");
-        assert_eq!(scene.take_requests(), [format!("succeed token-of-{run}")]);
+        assert_eq!(scene.take_tasks().await, [format!("apply {run}")]);
     }
 }
 

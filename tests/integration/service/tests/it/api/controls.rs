@@ -55,7 +55,7 @@ async fn a_stop_marks_an_apply_and_cancels_any_other_run() {
     let run = started(&scene).await;
     scene.wait(&run, "network").await;
     assert_eq!(body(&scene.control(ADA, &run, "stop").await)["decision"], "cancelled");
-    assert_eq!(scene.take_requests(), [format!("fail token-of-{run} Cancelled")]);
+    assert_eq!(scene.take_tasks().await, [format!("report {run} Declined")]);
 }
 
 #[tokio::test]

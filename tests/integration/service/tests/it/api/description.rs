@@ -39,6 +39,7 @@ fn body<T: JsonSchema + Serialize + DeserializeOwned>() -> Body {
 fn bodies() -> Vec<Body> {
     vec![
         body::<Acknowledged>(),
+        body::<BoardRestored>(),
         body::<Decided>(),
         body::<Delivered>(),
         body::<DriftReport>(),

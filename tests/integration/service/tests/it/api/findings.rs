@@ -118,8 +118,7 @@ impl Scene {
         for _ in 0..2 {
             let run = run.clone();
             let outcome = Outcome::Planned;
-            let invocation =
-                ReportInvocation { run, outcome, code: None, task_token: None, machine: None };
+            let invocation = ReportInvocation { run, outcome, code: None, machine: None };
             run_control::report::report(&self.environment, invocation, None, async |_| Vec::new())
                 .await
                 .unwrap();

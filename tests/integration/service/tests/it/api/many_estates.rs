@@ -1,5 +1,6 @@
 //! Pages and reports about all estates: what they cost, and that they follow the run states.
 
+use super::board::BoardWriter;
 use super::webhooks::{delivery, delivery_of_push, runs, signature};
 use super::{ADA, GRACE, SECRET, Scene, Vault, body, reference, scene};
 use engine_model::environment::identifiers::{Principal, RunId};
@@ -16,7 +17,7 @@ use run_model::source::{Commit, RunSource};
 use run_model::state::NewRun;
 use run_model::status::Status;
 use run_store::artifact::put_by_digest;
-use run_store::ledger::branch::Branch;
+use run_store::history::branch::Branch;
 use run_store::states::RunStates;
 use run_store::stores::DeploymentStores;
 use serde_json::{Value, json};
@@ -28,6 +29,8 @@ use views::run_report::{ChangeReport, DiffRow, PlanReport, RowValue, StepReport}
 
 const HTML: &str = "text/html";
 const JSON: &str = "application/json";
+/// The reads of the board, and of a branch's log under its present and its earlier key.
+const BOARD: u64 = 3;
 const LAMBDA_LIMIT: usize = 6 << 20;
 
 /// A deployment whose run states are in memory, with the requests counted.
@@ -60,6 +63,7 @@ async fn fleet(estates: usize) -> Fleet {
     let store = Arc::new(CountingStore::new(MemoryStore::default()));
     let states =
         RunStates::new(store.clone(), scene.clock.clone(), scene.environment.random.clone());
+    BoardWriter { environment: &scene.environment, states: &states }.submit(&[]).await;
     Fleet { scene, store, states, estates }
 }
 
@@ -188,9 +192,13 @@ async fn a_thousand_estates_take_a_handful_of_requests() {
         }
     }
     let (first, requests) = fleet.get(GRACE, "/", HTML).await;
-    assert_eq!(requests, 1_007, "two caches, three lists, each summary, and the new caches");
+    assert_eq!(
+        requests,
+        1_007 + BOARD,
+        "two caches, three lists, each summary, and the new caches"
+    );
     assert!(first.body.contains("1000 estates") && !first.body.contains("Still loading"));
-    assert_eq!(fleet.get(GRACE, "/", HTML).await, (first, 5));
+    assert_eq!(fleet.get(GRACE, "/", HTML).await, (first, 5 + BOARD));
     assert_eq!(fleet.get(GRACE, "/drift", HTML).await.1, 4);
     let (report, requests) = fleet.get(GRACE, "/drift", JSON).await;
     assert_eq!(body(&report)["estates"].as_array().unwrap().len(), 1_000);
@@ -207,7 +215,7 @@ async fn a_thousand_estates_take_a_handful_of_requests() {
     );
     let (page, requests) = fleet.get(GRACE, "/", HTML).await;
     assert!(waiting(&page).contains("runs/new?estate=e0777"));
-    assert_eq!(requests, 7, "and one summary, and the waiting run");
+    assert_eq!(requests, 7 + BOARD, "and one summary, and the waiting run");
 
     let with_estate = fleet.get(GRACE, "/runs/new?estate=e0777", JSON).await;
     assert_eq!(fleet.get(GRACE, "/runs/new", JSON).await, (with_estate.0, with_estate.1 + 1));
@@ -222,7 +230,7 @@ async fn a_thousand_estates_take_a_handful_of_requests() {
     fleet.get(GRACE, "/", HTML).await;
     let (page, requests) = fleet.get(GRACE, "/", HTML).await;
     assert_eq!(waiting(&page).matches("class=\"review\"").count(), 1);
-    assert_eq!(requests, 15);
+    assert_eq!(requests, 15 + BOARD);
     assert!(waiting(&page).contains("and 994 more"), "the runs of one commit are one rollout");
 }
 
@@ -356,9 +364,9 @@ async fn a_list_of_runs_reads_only_the_runs_that_it_returns() {
         fleet.run("e0000", &format!("r{number}"), Mode::Plan, status(Status::Told)).await;
     }
     let (list, requests) = fleet.get(GRACE, "/runs?estate=e0000", JSON).await;
-    // One listing for the runs, one for the drift checks of events, and the ledger.
+    // One listing for the runs, one for the drift checks of events, and the estate's record.
     assert_eq!(&body(&list)["runs"][0]["run"], &json!("r999"));
-    assert_eq!(requests, 50 + 3);
+    assert_eq!(requests, 50 + 3 + BOARD);
 }
 
 #[tokio::test]
@@ -400,12 +408,12 @@ async fn a_scan_of_a_thousand_estates_reads_the_runs_of_a_hundred() {
         }
     }
     let cancelled_but_not_woken = |state: &mut StoredRun| {
-        forge_status(state, Status::WaitingForApproval);
+        forge_status(state, Status::Fetched);
         state.progress.task_token = Some("token".into());
         apply_event(state, &Event::CancelledBy(Principal::from_stored(ADA)));
     };
     fleet.get(GRACE, "/", HTML).await;
-    fleet.run("e0999", "stopped", Mode::Deploy, cancelled_but_not_woken).await;
+    fleet.run("e0999", "stopped", Mode::Plan, cancelled_but_not_woken).await;
     let requests = fleet.scan("monday").await;
     assert!(
         requests.contains(&"fail token Cancelled".to_owned()),
@@ -477,10 +485,10 @@ async fn a_push_that_touches_three_estates_costs_the_same_among_a_thousand() {
             let module = if estate == "e0002" { "modules/shared" } else { "modules/other" };
             crate::planned::record(&states, estate, "0", &[module]).await;
         }
-        // Fill the cache of ledgers, as an earlier push does.
+        // Fill the cache of records, as an earlier push does.
         let deployment = scene.environment.deployment().await.unwrap();
         let branch = Branch { repository: "github.com/acme/infra".into(), name: "main".into() };
-        states.ledgers(&branch.estates(&deployment)).await.unwrap();
+        states.estate_records(&branch.estates(&deployment), usize::MAX).await.unwrap();
         let api =
             Api::with_states(&scene.environment, states, &scene.executions, &Vault).await.unwrap();
         assert!(

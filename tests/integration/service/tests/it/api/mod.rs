@@ -1,6 +1,7 @@
 //! Tests of the HTTP API on a directory store: permissions, requests and their effects.
 
 mod authors;
+pub(crate) mod board;
 mod browsers;
 mod comments;
 mod controls;
@@ -20,6 +21,7 @@ mod uploads;
 pub(crate) mod webhooks;
 
 use async_trait::async_trait;
+use board::BoardWriter;
 use bytes::Bytes;
 use engine_model::environment::identifiers::{PlanId, Principal, RunId};
 use engine_model::record_format::key::EstateName;
@@ -29,6 +31,9 @@ use providers::plugin::watchdog::WatchdogCommand;
 use records::{Key, PutMode};
 use run_api::{Api, ApiRequest, ApiResponse};
 use run_model::artifact::ArtifactReference;
+use run_model::board::{PlanResult, Task, View};
+use run_model::origin::Origin;
+use run_model::placement::Placement;
 use run_model::reference::{EstateReference, PlanReference};
 use run_model::run::StoredRun;
 use run_model::status::Status;
@@ -36,6 +41,7 @@ use run_step::environment::function::FunctionEnvironment;
 use run_step::environment::local::Handover;
 use run_step::environment::provider_mirror::UnpackedChecksums;
 use run_store::artifact::put_by_digest;
+use run_store::board::BoardStore;
 use run_store::stores::DeploymentStores;
 use serde_json::{Value, json};
 use state_machine::executions::{ExecutionError, Executions};
@@ -104,7 +110,7 @@ impl Executions for RecordedRequests {
             return Ok(());
         }
         let id = input.get("drift").map_or(&input["run"]["run"], |sweep| &sweep["id"]);
-        assert_eq!(id, name);
+        assert_eq!(input["run"]["job"].get("execution").unwrap_or(id), name);
         self.0.lock().unwrap().push(format!("start {name}"));
         Ok(())
     }
@@ -227,6 +233,22 @@ impl Scene {
         std::mem::take(&mut self.executions.0.lock().unwrap())
     }
 
+    /// Like [`Scene::take_requests`], with the task that the board has for each new execution.
+    async fn take_tasks(&self) -> Vec<String> {
+        let states = self.environment.run_states().await.unwrap();
+        let board = BoardStore::new(&states).read().await.unwrap();
+        let mut tasks = Vec::new();
+        for request in self.take_requests() {
+            let job = request.strip_prefix("start ").and_then(|name| board.job_of(name));
+            tasks.push(match job.map(|job| (job.task, job.id.run)) {
+                Some((Task::Apply { is_approved: true, .. }, run)) => format!("apply {run}"),
+                Some((Task::Report(outcome), run)) => format!("report {run} {outcome:?}"),
+                _ => request,
+            });
+        }
+        tasks
+    }
+
     async fn state(&self, run: &str, estate: &str) -> StoredRun {
         let states = self.environment.run_states().await.unwrap();
         states.stored_run(&reference(estate), &RunId::from_stored(run)).await.unwrap()
@@ -235,6 +257,9 @@ impl Scene {
     /// Puts a run into the state in which `report` leaves it while it waits for approval.
     async fn wait(&self, run: &str, estate: &str) {
         let states = self.environment.run_states().await.unwrap();
+        let state = self.state(run, estate).await;
+        let writer = BoardWriter { environment: &self.environment, states: &states };
+        let on_board = writer.plan(&state, PlanResult::Changes).await.expect("it is not planning");
         let plan = PlanReference {
             id: PlanId::from_stored("p1"),
             plan_digest: DIGEST.into(),
@@ -250,24 +275,23 @@ impl Scene {
             "rendered": 1_000_000,
             "part": {"key": format!("~rendered/{digest}"), "digest": digest},
             "notes_before": 0,
+            "on_board": on_board,
         });
-        let project = self.environment.project().unwrap();
-        let stores = DeploymentStores {
-            project: &project,
-            root: self.folder.path(),
-            store_environment: &Nowhere,
+        let rendering = serde_json::from_value(rendering).unwrap();
+        states.record_rendering(&state.estate, &state.id, rendering).await.unwrap();
+        let board = writer.submit(&[]).await;
+        let view = View::new(&board);
+        let deployment = self.environment.deployment().await.unwrap();
+        let warn = |origin: &mut Origin| {
+            Placement::new(&view, &deployment, origin).unwrap().copy_to(origin);
         };
-        let key = Key::new(format!("~rendered/{estate}/{run}")).unwrap();
-        let store = stores.runs().await.unwrap();
-        if store.get(&key).await.unwrap().is_none() {
-            store.put_if_absent(&key, rendering.to_string().into()).await.unwrap();
-        }
-        let read = states.read_run(&reference(estate), &RunId::from_stored(run)).await.unwrap();
-        let authors = run_store::approval::authors(&states, &read).await.unwrap();
+        states.change_origin(&state.estate, &state.id, warn).await.unwrap();
+        let read = states.read_run(&state.estate, &state.id).await.unwrap();
+        let authors =
+            run_store::approval::authors(&states, &deployment, &view, &read).await.unwrap();
         let wait = |state: &mut StoredRun| {
             state.progress.plan_authors = Some(authors.clone());
             forge_status(state, Status::WaitingForApproval);
-            state.progress.task_token = Some(format!("token-of-{run}"));
             state.progress.plan = Some(plan.clone());
         };
         states.change_run(&reference(estate), &RunId::from_stored(run), wait).await.unwrap();

@@ -41,7 +41,6 @@ async fn a_run_waits_for_users_who_may_approve_it_and_are_not_its_authors() {
         assert!(section(&page, list).contains(&link), "{user}");
         assert!(!section(&page, other).contains(&link), "{user}");
         assert!(page.body.find("id=\"h-mine\"") < page.body.find("id=\"h-estates\""));
-        assert!(!page.body.contains("token-of"));
     }
     // A run that still waits after two days is no longer listed: its execution was lost, or it
     // would have timed out.

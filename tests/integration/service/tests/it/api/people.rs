@@ -9,6 +9,7 @@ use run_model::status::Status;
 use run_store::approval;
 use run_store::approval::Decision;
 use serde_json::json;
+use std::collections::BTreeSet;
 use test_runs::forge_status;
 
 const COMMIT: &str = "0123456789abcdef0123456789abcdef01234567";
@@ -85,7 +86,7 @@ async fn a_request_with_a_name_is_one_run_however_often_it_is_sent() {
 }
 
 #[tokio::test]
-async fn an_approval_wakes_the_run_and_is_there_before() {
+async fn an_approval_is_recorded_and_starts_the_apply() {
     let scene = scene().await;
     let run = started(&scene).await;
     let path = format!("/runs/{run}/approve");
@@ -95,7 +96,7 @@ async fn an_approval_wakes_the_run_and_is_there_before() {
     assert_eq!(scene.post(ADA, &path, decision(DIGEST)).await.status, 403, "her own run");
     assert!(scene.take_requests().is_empty());
     assert_eq!(scene.post(GRACE, &path, decision(DIGEST)).await.status, 202);
-    assert_eq!(scene.take_requests(), [format!("succeed token-of-{run}")]);
+    assert_eq!(scene.take_tasks().await, [format!("apply {run}")]);
     let states = scene.environment.run_states().await.unwrap();
     let state = scene.state(&run, "network").await;
     let recorded = approval::find(&states, &state.estate, &state.id).await.unwrap().unwrap();
@@ -120,7 +121,7 @@ async fn a_decision_that_the_run_did_not_hear_of_is_passed_on_by_whoever_decides
     assert!(scene.take_requests().is_empty());
     let path = format!("/runs/{run}/approve");
     assert_eq!(scene.post(GRACE, &path, decision(DIGEST)).await.status, 202);
-    assert_eq!(scene.take_requests(), [format!("succeed token-of-{run}")]);
+    assert_eq!(scene.take_tasks().await, [format!("apply {run}")]);
     let recorded = approval::find(&states, &state.estate, &state.id).await.unwrap().unwrap();
     assert_eq!(recorded.principal, first, "the first decision counts");
 }
@@ -132,10 +133,10 @@ async fn a_refusal_ends_the_wait() {
     scene.wait(&run, "network").await;
     let path = format!("/runs/{run}/reject");
     assert_eq!(scene.post(GRACE, &path, decision(DIGEST)).await.status, 202);
-    assert_eq!(scene.take_requests(), [format!("fail token-of-{run} Declined")]);
+    assert_eq!(scene.take_tasks().await, [format!("report {run} Declined")]);
     let path = format!("/runs/{run}/approve");
     assert_eq!(scene.post(GRACE, &path, decision(DIGEST)).await.status, 409, "it was decided");
-    assert!(scene.take_requests().is_empty());
+    assert!(scene.take_tasks().await.iter().all(|task| *task == format!("report {run} Declined")));
 }
 
 #[tokio::test]
@@ -154,9 +155,12 @@ async fn a_run_is_stopped_unless_it_changes_things() {
         [format!("start {run}")],
         "its first step sees it, now or once it begins"
     );
+
+    let run = started(&scene).await;
+    let path = format!("/runs/{run}/cancel");
     scene.wait(&run, "network").await;
     assert_eq!(scene.post(ADA, &path, estate()).await.status, 202);
-    assert_eq!(scene.take_requests(), [format!("fail token-of-{run} Cancelled")]);
+    assert_eq!(scene.take_tasks().await, [format!("report {run} Declined")]);
     let states = scene.environment.run_states().await.unwrap();
     let end = |state: &mut StoredRun| forge_status(state, Status::Cancelled);
     states.change_run(&reference("network"), &RunId::from_stored(run.as_str()), end).await.unwrap();
@@ -185,7 +189,8 @@ async fn a_plan_is_applied_later_by_somebody_else_than_its_author() {
     let response = scene.post(GRACE, "/plans/p1/apply", request(DIGEST)).await;
     assert_eq!(response.status, 202, "{response:?}");
     let applying = body(&response)["run"].as_str().unwrap().to_owned();
-    assert_eq!(scene.take_requests(), [format!("start {applying}")]);
+    let tasks = [format!("report {run} Superseded"), format!("apply {applying}")];
+    assert_eq!(BTreeSet::from_iter(scene.take_tasks().await), tasks.into());
     let state = scene.state(&applying, "network").await;
     assert_eq!(state.unverified_request().mode(), Mode::Apply);
     assert!(state.progress.plan.is_some());
@@ -199,13 +204,15 @@ async fn task_tokens_are_shown_to_nobody_and_text_is_escaped() {
     let scene = scene().await;
     let run = started(&scene).await;
     scene.wait(&run, "network").await;
+    scene.edit(&run, |state| state.progress.task_token = Some("canary".to_owned())).await;
     let list = scene.get(Some(READER), "/runs", Some("network")).await;
     let shown = scene.get(Some(READER), &format!("/runs/{run}"), Some("network")).await;
     assert_eq!(body(&list)["runs"][0]["run"], run.as_str());
     assert_eq!(body(&shown)["plan_digest"], DIGEST);
     assert_eq!(body(&shown)["status"], "waiting_for_approval");
-    for response in [list, shown] {
-        assert!(!response.body.contains("token"), "{}", response.body);
+    let page = scene.page(READER, &format!("/runs/{run}"), Some("network")).await;
+    for response in [list, shown, page, scene.page(READER, "/", None).await] {
+        assert!(!response.body.contains("canary"), "{}", response.body);
     }
     let missing = scene.get(Some(READER), "/runs/none", Some("network")).await;
     assert_eq!(missing.status, 404);
@@ -273,7 +280,6 @@ async fn a_browser_gets_a_page_that_says_how_to_approve() {
     let approve =
         format!("plumb -estate=network approve -remote=https://api.example -digest={DIGEST} {run}");
     assert!(page.body.contains(&approve), "{}", page.body);
-    assert!(!page.body.contains("token-of"), "{}", page.body);
     let again = scene.page(READER, &format!("/runs/{run}"), Some("network")).await;
     assert_eq!(page, again, "the same run gives the same bytes");
     let headers = page.headers();

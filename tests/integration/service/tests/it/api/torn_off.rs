@@ -4,6 +4,8 @@
 use super::comments::{asking_for_plans, planned};
 use super::webhooks::{delivery_of_push, runs};
 use super::{ADA, DIGEST, GRACE, Scene, body, reference, scene};
+use crate::functions::Functions;
+use crate::reports::hosts::served_by;
 use async_trait::async_trait;
 use records::testing::{Answer, ObservedStore, Write};
 use records::{CountingStore, RecordStore};
@@ -185,6 +187,22 @@ async fn written(scene: &Scene) -> BTreeSet<String> {
         .filter(|entry| entry.key.as_str().ends_with("/state"))
         .filter_map(|entry| entry.key.segments().nth_back(1).map(str::to_owned))
         .collect()
+}
+
+impl Scene {
+    /// Runs the scheduled check, without a Git host.
+    async fn check(&self) {
+        let hosts = served_by(&Arc::default(), &self.environment).await;
+        let functions = Functions {
+            environment: &self.environment,
+            hosts: &hosts,
+            repositories: &hosts,
+            executions: &self.executions,
+        };
+        let check = json!({"reconcile": {"id": "check", "branch": null}});
+        // The runs are checked even though the branches cannot be.
+        functions.report(check).await.unwrap_err();
+    }
 }
 
 fn started(requests: &[String]) -> BTreeSet<String> {
@@ -372,30 +390,48 @@ async fn a_drift_scan_that_never_began_ends_a_day_later() {
 
 #[tokio::test]
 async fn a_run_that_was_stopped_ends_whoever_finishes_it() {
-    // The cancel request writes the state, writes the summary if the run waits, and calls the state
-    // machine once.
-    let survives_at = |waits| if waits { 4 } else { 3 };
-    let cases = |waits| (1..=survives_at(waits)).map(move |events| (waits, events));
-    for (waits, events) in cases(false).chain(cases(true)) {
+    let cancelled = |events: u64| async move {
         let scene = scene().await;
         // The request that started the run was interrupted too.
         let request = json!({"estate": "network", "commit": COMMIT, "apply": true});
         let torn_off = writes_states(&scene, 1, &scene.request(ADA, "/runs", request)).await;
         assert!(torn_off.is_none());
-        let run = listed(&scene, "network").await.remove(0).id.to_string();
-        if waits {
-            scene.wait(&run, "network").await;
-        }
+        let run = listed(&scene, "network").await.remove(0).id;
         let cancel =
             scene.request(ADA, &format!("/runs/{run}/cancel"), json!({"estate": "network"}));
-        assert_eq!(answers(&scene, events, &cancel).await.is_some(), events == survives_at(waits));
+        let done = answers(&scene, events, &cancel).await.is_some();
+        (scene, done)
+    };
+    torn_off_everywhere(cancelled, |scene, events| async move {
         scene.clock.advance(A_WHILE);
         scene.get(Some(ADA), "/runs", Some("network")).await;
-        assert!(scene.state(&run, "network").await.cancelled_by().is_some());
-        let ends =
-            if waits { format!("fail token-of-{run} Cancelled") } else { format!("start {run}") };
-        assert!(scene.take_requests().contains(&ends), "{waits}, at {events}");
-    }
+        let state = listed(&scene, "network").await.remove(0);
+        assert!(state.cancelled_by().is_some(), "at {events}");
+        assert!(scene.take_requests().contains(&format!("start {}", state.id)), "at {events}");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn the_scheduled_check_ends_a_waiting_run_whose_cancellation_was_interrupted() {
+    let cancelled = |events: u64| async move {
+        let scene = scene().await;
+        let run = super::people::started(&scene).await;
+        scene.wait(&run, "network").await;
+        let cancel =
+            scene.request(ADA, &format!("/runs/{run}/cancel"), json!({"estate": "network"}));
+        let done = answers(&scene, events, &cancel).await.is_some();
+        (scene, done)
+    };
+    torn_off_everywhere(cancelled, |scene, events| async move {
+        scene.clock.advance(A_WHILE);
+        scene.check().await;
+        let state = listed(&scene, "network").await.remove(0);
+        assert!(state.cancelled_by().is_some(), "at {events}");
+        let report = format!("report {} Declined", state.id);
+        assert!(scene.take_tasks().await.contains(&report), "at {events}");
+    })
+    .await;
 }
 
 #[tokio::test]

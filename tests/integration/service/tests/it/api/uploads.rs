@@ -63,9 +63,6 @@ async fn who_pushed_what_was_not_applied_does_not_approve_an_upload() {
     let scene = scene().await;
     let pushed = scene.answer(&delivery_of_push(&"a".repeat(40), &["network/main.tf"])).await;
     let pushed = RunId::from_stored(body(&pushed)["runs"][0].as_str().unwrap());
-    let states = scene.environment.run_states().await.unwrap();
-    let estate = "network".to_owned().try_into().unwrap();
-    states.enter_in_ledger(&states.read_run(&estate, &pushed).await.unwrap()).await.unwrap();
     scene.wait(pushed.as_str(), "network").await;
     let request = json!({"estate": "network", "bundle": "YQ==", "apply": true});
     let begun = body(&scene.post("ci", "/runs", request).await);

@@ -31,8 +31,8 @@ fn assert_went_well(size: Size, counts: &Counts) {
     assert_eq!(counts.for_unit(Unit::Runs)["drift planned"], size.estates);
     assert!(counts.total(Unit::Throttles) > 0, "the day never reaches Lambda's quota");
     // A small team would stay within GitHub's limits even if each run asked for the branch's head.
-    let lookups = counts.for_unit(Unit::HostRequests)["Fetch deploy: GET git/ref/heads/main"];
-    assert!(lookups < counts.for_unit(Unit::Invocations)["Fetch deploy"], "runs share no lookup");
+    let lookups = counts.for_unit(Unit::HostRequests)["Report begin: GET git/ref/heads/main"];
+    assert!(lookups < counts.for_unit(Unit::Invocations)["Report begin"], "runs share no lookup");
 }
 
 #[test]
@@ -88,14 +88,50 @@ fn twice_the_team_makes_twice_the_requests() {
     }
 }
 
+/// One merge changes every estate, in two stages. Each estate reads the first one's state.
 #[test]
 #[ignore = "scripts/soak runs it"]
-fn the_runs_of_a_later_stage_do_not_each_read_every_earlier_ledger() {
-    let size = Size { estates: 96, hours: 1, stages: 2 };
-    let counts = Team::simulate(size);
-    println!("\n{counts}");
-    assert_went_well(size, &counts);
-    let reads = counts.for_unit(Unit::StoreReads)["Report check: runs/~ledger/estates"];
-    let pairs = (size.estates / 2).pow(2);
-    assert!(reads < pairs * 2 / 3, "{reads} reads for {pairs} pairs of estates");
+fn a_merge_to_500_estates_ends_with_requests_in_proportion() {
+    let size = Size { stages: 2, ..size_or(500, 1) };
+    let part = Size { estates: size.estates / 5, ..size };
+    let small = Team::simulate_merge(part);
+    let large = Team::simulate_merge(size);
+    println!("\n{part:?}\n{small}\n{size:?}\n{large}");
+    for (size, counts) in [(part, &small), (size, &large)] {
+        assert!(counts.problems.is_empty(), "{size:?}: {:#?}", counts.problems);
+        assert_eq!(counts.for_unit(Unit::Runs)["deploy applied"], size.estates);
+    }
+    for unit in [
+        Unit::Executions,
+        Unit::Invocations,
+        Unit::HostRequests,
+        Unit::StoreReads,
+        Unit::StoreWrites,
+        Unit::Listings,
+    ] {
+        // A count that grows with the pairs of estates would be 25 times as high.
+        let (few, many) = (small.total(unit), large.total(unit));
+        assert!(many <= 6 * few, "{unit:?}: {few} and {many}");
+    }
+}
+
+/// The push changes one estate, which needs no approval. Its apply waits for all requests for the
+/// board, except those of its report.
+#[test]
+fn ordering_costs_a_push_at_most_six_serial_requests() {
+    let counts = Team::simulate_push(size_or(6, 1));
+    assert!(counts.problems.is_empty(), "{:#?}", counts.problems);
+    assert_eq!(counts.for_unit(Unit::Runs)["deploy applied"], 1);
+    let mut before_apply = 0;
+    let mut after_apply = 0;
+    for unit in [Unit::StoreReads, Unit::StoreWrites, Unit::Listings] {
+        for (subject, count) in counts.for_unit(unit) {
+            if subject.starts_with("Report outcome: runs/~board") {
+                after_apply += count;
+            } else if subject.contains("runs/~board") {
+                before_apply += count;
+            }
+        }
+    }
+    assert!(before_apply <= 6 && after_apply <= 3, "{counts}");
 }

@@ -72,6 +72,13 @@ fn shared_module(version: usize) -> Files {
     [("shared/main.tf".to_owned(), SHARED_MODULE.replace("VERSION", &version.to_string()))].into()
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Story {
+    Day,
+    Merge,
+    Push,
+}
+
 pub(super) struct Team {
     stack: Arc<Stack>,
     size: Size,
@@ -83,12 +90,31 @@ pub(super) struct Team {
 impl Team {
     /// Simulates a day. The counts leave out the first apply of all estates, but not its problems.
     pub(super) fn simulate(size: Size) -> Counts {
+        Team::count(size, Story::Day)
+    }
+
+    /// Like [`Team::simulate`], for one change of the module that all estates use.
+    pub(super) fn simulate_merge(size: Size) -> Counts {
+        Team::count(size, Story::Merge)
+    }
+
+    /// Like [`Team::simulate`], for one push to an estate that needs no approval.
+    pub(super) fn simulate_push(size: Size) -> Counts {
+        Team::count(size, Story::Push)
+    }
+
+    fn count(size: Size, story: Story) -> Counts {
         let time = Time::default();
         time.clone().run(Box::pin(async move {
-            let team = Team::new(time, size).await;
-            team.first_apply().await;
+            let team = Team::new(time, size, story).await;
+            team.first_apply(if story == Story::Push { 2 } else { 1 }).await;
             let before = team.stack.meter.take().problems;
-            team.day().await;
+            match story {
+                Story::Day => team.day().await,
+                Story::Merge => team.merge().await,
+                Story::Push => team.push().await,
+            }
+            team.wait_until_idle().await;
             let mut counts = team.stack.meter.take();
             team.check_results().await;
             counts.problems.extend(team.stack.meter.take().problems);
@@ -99,15 +125,20 @@ impl Team {
         }))
     }
 
-    async fn new(time: Time, size: Size) -> Team {
+    async fn new(time: Time, size: Size, story: Story) -> Team {
+        let is_required = story != Story::Push;
         let mut settings = SETTINGS.to_owned();
+        if story == Story::Push {
+            // The combined status reads the board too, but orders nothing.
+            settings = settings.replace("combined_status = true", "");
+        }
         let mut project = String::new();
         let mut files = shared_module(0);
         for estate in 0..size.estates {
             let name = name(estate);
             settings += &format!(
                 "[estates.{name}]\nrepository = 'github.com/acme/infra'\n\
-                 paths = ['{name}', 'shared']\napprovals = {{ required = true }}\n"
+                 paths = ['{name}', 'shared']\napprovals = {{ required = {is_required} }}\n"
             );
             project += &format!("[estates.{name}]\ndirectory = '{name}'\n");
             if estate > 0 {
@@ -130,8 +161,8 @@ impl Team {
         }
     }
 
-    async fn first_apply(&self) {
-        let webhook = self.stack.github.repository().push(shared_module(1));
+    async fn first_apply(&self, version: usize) {
+        let webhook = self.stack.github.repository().push(shared_module(version));
         self.roll_out(&webhook).await;
         self.check_branches().await;
         self.wait_until_idle().await;
@@ -166,7 +197,17 @@ impl Team {
             }
         };
         tokio::join!(edits, module, scan, checks, dashboard);
-        self.wait_until_idle().await;
+    }
+
+    async fn merge(&self) {
+        let webhook = self.stack.github.repository().push(shared_module(2));
+        self.roll_out(&webhook).await;
+    }
+
+    async fn push(&self) {
+        self.versions.borrow_mut()[1] = 1;
+        let webhook = self.stack.github.repository().push(root_module(1, 1));
+        self.send("webhook", &webhook).await;
     }
 
     /// The pull requests overlap, so each falls behind the branch. `pause` separates all pushes.

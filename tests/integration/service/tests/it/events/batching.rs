@@ -1,12 +1,12 @@
 //! How many checks events cause, when those start, and what happens if a function dies.
 
 use super::{Fixture, Machine, group};
+use crate::steps::{FILES, success};
 use async_trait::async_trait;
 use engine_model::environment::clock::Clock;
 use records::RecordStore;
 use records::testing::{Answer, ObservedStore, Write};
 use run_api::intake::receive;
-use run_control::order::OrderAction;
 use run_control::window::Windows;
 use run_model::reference::{Mode, Outcome};
 use run_model::run::StoredRun;
@@ -95,8 +95,14 @@ async fn the_next_check_waits_for_the_previous_one_and_for_its_reads() {
 #[tokio::test]
 async fn no_check_starts_during_an_apply_and_one_that_overlapped_an_apply_is_repeated() {
     let fixture = Fixture::new(&[group(1)]).await;
-    let apply = fixture.begin("network", Mode::Deploy).await;
-    fixture.order(OrderAction::Check, &apply).await;
+    let scene = &fixture.scene;
+    // A plan would assume the estate's roles.
+    let settings = Vec::from_iter(super::DEPLOYMENT.lines().filter(|line| !line.contains(".role")));
+    let root = scene.environment.scratch.parent().unwrap();
+    std::fs::write(root.join("deployment"), settings.join("\n")).unwrap();
+    let apply = scene.begin("apply", Mode::Deploy).await;
+    let apply = scene.plan_for_approval(&success(scene.fetch(&apply, FILES).await)).await;
+    scene.approve(&apply).await;
     let applying = |state: &mut StoredRun| forge_status(state, Status::Applying);
     fixture.states.change_run(&apply.estate, &apply.run, applying).await.unwrap();
     fixture.send(&[fixture.opened_port(1)]).await;

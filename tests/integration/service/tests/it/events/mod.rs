@@ -16,10 +16,9 @@ use engine_model::environment::identifiers::RunId;
 use records::{CountingStore, Key, PutMode, RecordStore};
 use redaction::Redactor;
 use run_api::intake::{Receipt, receive};
-use run_control::order::{Coordinator, OrderAction, OrderInvocation};
 use run_control::window::{WindowAnswer, WindowReference, Windows};
 use run_model::author::Author;
-use run_model::reference::{EstateReference, Mode, Outcome, ReportInvocation, RunReference};
+use run_model::reference::{EstateReference, Mode, Outcome, RunReference};
 use run_model::run::StoredRun;
 use run_model::source::{Revision, RevisionName, RunSource};
 use run_model::state::NewRun;
@@ -77,8 +76,8 @@ impl Executions for Machine {
         }
         if let Ok(window) = serde_json::from_value(input["window"].clone()) {
             self.windows.lock().unwrap().insert(name.to_owned(), (window, 0));
-        } else {
-            self.runs.lock().unwrap().push(serde_json::from_value(input["run"].clone()).unwrap());
+        } else if let Some(run) = input.get("run") {
+            self.runs.lock().unwrap().push(serde_json::from_value(run.clone()).unwrap());
         }
         Ok(())
     }
@@ -301,22 +300,7 @@ impl Fixture {
     }
 
     async fn end(&self, run: &RunReference, outcome: Outcome, code: Option<&str>) {
-        let environment = &self.scene.environment;
-        let code = code.map(str::to_owned);
-        let invocation =
-            ReportInvocation { run: run.clone(), outcome, code, task_token: None, machine: None };
-        run_control::report::report(environment, invocation, None, async |_| Vec::new())
-            .await
-            .unwrap();
-        self.order(OrderAction::FollowUp, run).await;
-    }
-
-    async fn order(&self, order: OrderAction, run: &RunReference) {
-        let environment = &self.scene.environment;
-        let machine = String::new();
-        let invocation = OrderInvocation { order, run: run.clone(), machine, task_token: None };
-        let coordinator = Coordinator::open(environment, &self.machine).await.unwrap();
-        coordinator.handle(invocation).await.unwrap();
+        self.scene.end_job_with(&self.machine, run, outcome, code).await;
     }
 
     /// All stored records about events.

@@ -74,13 +74,8 @@ impl Rig {
         let outbox = self.outbox().await;
         let sdk = SdkConfig::builder().build();
         let recipients = async |state| outbox.recipients(&sdk, &state).await;
-        let invocation = ReportInvocation {
-            run,
-            outcome: Outcome::Planned,
-            code: None,
-            task_token: None,
-            machine: None,
-        };
+        let invocation =
+            ReportInvocation { run, outcome: Outcome::Planned, code: None, machine: None };
         assert!(
             run_control::report::report(environment, invocation, None, recipients)
                 .await

@@ -63,7 +63,7 @@ impl Rig {
     async fn planned(&self) -> Result<String, String> {
         let run = self.begin("network", Mode::Deploy, self.commit('a', None), None).await;
         let run = success(self.fetch(&run).await.unwrap());
-        match self.scene.plan(&run).await {
+        match self.scene.try_to_plan(&run).await.unwrap() {
             Answer::Failed { run, code } => {
                 let text = self.scene.report(&run, Outcome::Failed, Some(&code)).await.text;
                 Err(text.split_whitespace().collect::<Vec<_>>().join(" "))
@@ -192,7 +192,8 @@ async fn github_lists_a_truncated_tree_one_directory_at_a_time() {
 
 /// A test deployment whose repository may use the repositories in `names` as submodules.
 async fn allowing(repository: &'static str, names: &[&str]) -> Rig {
-    let tables = names.iter().map(|name| format!("[repositories.'{name}']\n"));
+    let tables =
+        names.iter().map(|name| format!("webhook_secret = 's'\n[repositories.'{name}']\n"));
     rig_with_repository(
         repository,
         &format!("submodules = {names:?}\n"),
@@ -290,15 +291,14 @@ async fn a_push_that_moves_a_submodule_affects_the_estates_that_use_a_part_of_it
     }
     rig.head('a');
     for estate in ["network", "service"] {
-        success(rig.fetch(&rig.push(estate, '0', 'a').await).await.unwrap());
+        rig.fetch_job(&rig.push(estate, '0', 'a').await).await;
         rig.record_plan(estate, 'a').await;
     }
     rig.head('b');
     let network = rig.push("network", 'a', 'b').await;
-    success(rig.fetch(&network).await.unwrap());
+    rig.fetch_job(&network).await;
     assert_eq!(rig.host.count(&format!("tarball/{}", sha('d'))), 1);
-    let service = rig.fetch(&rig.push("service", 'a', 'b').await).await.unwrap();
-    assert!(matches!(service, Answer::NothingToDo { .. }), "{service:?}");
+    assert!(rig.is_skipped(&rig.push("service", 'a', 'b').await).await);
 }
 
 #[tokio::test]

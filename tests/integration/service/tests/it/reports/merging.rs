@@ -149,7 +149,7 @@ async fn a_pull_request_that_is_up_to_date_needs_no_merge() {
 async fn a_review_is_never_shown_unapplied_commits_that_the_pull_request_lacks() {
     let mut rig = rig_with(GITHUB, "[approvals]\nby_review = true\n").await;
     let applied = rig.fetched_push("network", '0', 'a').await;
-    rig.scene.report(&applied, Outcome::Applied, None).await;
+    rig.finish(&applied).await;
     rig.follows('a', 'b', BOTH);
     rig.diverge();
     rig.offer_merge(['b', 'c']);
@@ -157,6 +157,6 @@ async fn a_review_is_never_shown_unapplied_commits_that_the_pull_request_lacks()
     let pushed = rig.fetched_push("network", 'a', 'b').await;
     assert_says(&rig.preview("network").await, "unapplied changes");
     assert_eq!(rig.downloads('d'), 0);
-    rig.scene.report(&pushed, Outcome::Applied, None).await;
+    rig.finish(&pushed).await;
     assert_says(&rig.preview("network").await, MERGED);
 }

@@ -1,13 +1,14 @@
-//! What `fetch` asks the host about a push: the files that it changed, and its place in the
+//! What `report` asks the host about a push: the files that it changed, and its place in the
 //! branch's history.
 
 use super::rig::{FILES, rig};
 use crate::steps::success;
+use run_control::jobs::JobAnswer;
+use run_model::board::View;
 use run_model::branch_log::Delivery;
-use run_model::codes::UNTOUCHED;
-use run_model::reference::{Answer, Mode, Outcome};
+use run_model::reference::{Answer, Mode};
 use run_store::approval;
-use run_store::ledger::branch::Branch;
+use run_store::history::branch::Branch;
 use serde_json::json;
 use std::collections::BTreeSet;
 use test_runs::fake_host::{GITHUB, GITLAB, response, sha};
@@ -15,8 +16,8 @@ use test_runs::fake_host::{GITHUB, GITLAB, response, sha};
 const NETWORK: &[(&str, &str)] = &[("network/main.tf", "network/main.tf")];
 const README: &[(&str, &str)] = &[("README.md", "README.md")];
 
-fn is_superseded(answer: &Answer) -> bool {
-    matches!(answer, Answer::Failed { code, .. } if code == "superseded")
+fn is_superseded(answer: &JobAnswer) -> bool {
+    matches!(answer, JobAnswer::Ended { code: Some(code), .. } if code == "superseded")
 }
 
 #[tokio::test]
@@ -28,10 +29,8 @@ async fn a_file_that_is_moved_out_of_an_estate_affects_it_and_the_push_is_compar
         }
         rig.follows('a', 'b', &[("network/vpc.tf", "attic/vpc.tf")]);
         rig.head('b');
-        success(rig.fetch(&rig.push("network", 'a', 'b').await).await.unwrap());
-        let service = rig.push("service", 'a', 'b').await;
-        assert!(matches!(rig.fetch(&service).await.unwrap(), Answer::NothingToDo { .. }));
-        assert_eq!(rig.scene.state(&service).await.progress.code.as_deref(), Some(UNTOUCHED));
+        rig.fetch_job(&rig.push("network", 'a', 'b').await).await;
+        assert!(rig.is_skipped(&rig.push("service", 'a', 'b').await).await);
         assert_eq!(rig.host.count("compare"), 2, "once in each direction");
     }
 }
@@ -43,7 +42,7 @@ async fn what_a_force_push_removes_affects_an_estate() {
     rig.compare('b', 'a', NETWORK);
     rig.archive('b', FILES);
     rig.head('b');
-    success(rig.fetch(&rig.push("network", 'a', 'b').await).await.unwrap());
+    rig.fetch_job(&rig.push("network", 'a', 'b').await).await;
 }
 
 #[tokio::test]
@@ -55,26 +54,24 @@ async fn a_push_that_cannot_be_compared_is_retried_or_planned() {
     for _ in 0..4 {
         rig.host.once("compare", response(502, &[], &json!({})));
     }
-    assert!(rig.fetch(&run).await.unwrap_err().is_retryable());
+    assert!(rig.start(&run).await.unwrap_err().is_retryable());
     // The host no longer has the previous commit.
-    success(rig.fetch(&run).await.unwrap());
+    rig.fetch_job(&run).await;
 }
 
 #[tokio::test]
 async fn a_newer_push_supersedes_an_older_run_only_of_the_estates_that_it_affects() {
     for repository in [GITHUB, GITLAB] {
         let rig = rig(repository).await;
+        let network = rig.fetched_push("network", 'a', 'b').await;
+        let service = rig.fetched_push("service", 'a', 'b').await;
         rig.follows('b', 'c', NETWORK);
-        for (estate, superseded) in [("network", true), ("service", false)] {
-            let older = rig.fetched_push(estate, 'a', 'b').await;
-            rig.head('c');
-            let newer = rig.push(estate, 'b', 'c').await;
-            rig.fetch(&newer).await.unwrap();
-            assert_eq!(
-                rig.scene.state(&older).await.superseded_by(),
-                superseded.then_some(&newer.run)
-            );
-        }
+        rig.head('c');
+        let newer = rig.push("network", 'b', 'c').await;
+        rig.start(&newer).await.unwrap();
+        assert_eq!(rig.successor(&network).await, Some(newer.run));
+        assert!(rig.is_skipped(&rig.push("service", 'b', 'c').await).await);
+        assert_eq!(rig.successor(&service).await, None);
     }
 }
 
@@ -86,8 +83,8 @@ async fn a_redelivered_old_push_supersedes_nothing() {
         rig.follows('b', 'e', NETWORK);
         let newest = rig.fetched_push("network", 'd', 'e').await;
         let old = rig.push("network", 'a', 'b').await;
-        assert!(is_superseded(&rig.fetch(&old).await.unwrap()));
-        assert_eq!(rig.scene.state(&newest).await.superseded_by(), None);
+        assert!(is_superseded(&rig.start(&old).await.unwrap()));
+        assert_eq!(rig.successor(&newest).await, None);
     }
 }
 
@@ -98,11 +95,14 @@ async fn a_reset_supersedes_what_it_removes_and_a_removed_commit_is_not_applied(
     rig.follows('c', 'd', NETWORK);
     rig.follows('b', 'd', NETWORK);
     let removed = rig.fetched_push("network", 'b', 'c').await;
-    let reset = rig.fetched_push("network", 'd', 'b').await;
-    assert_eq!(rig.scene.state(&removed).await.superseded_by(), Some(&reset.run));
+    rig.head('b');
+    rig.start(&rig.push("network", 'd', 'b').await).await.unwrap();
+    let reset = rig.successor(&removed).await.unwrap();
+    let board = rig.scene.board().await;
+    assert_eq!(View::new(&board).run(&removed.estate, &reset).unwrap().commit, Some(&*sha('b')));
     let late = rig.push("network", 'c', 'd').await;
-    assert!(is_superseded(&rig.fetch(&late).await.unwrap()));
-    assert_eq!(rig.scene.state(&reset).await.superseded_by(), None);
+    assert!(is_superseded(&rig.start(&late).await.unwrap()));
+    assert_eq!(rig.open_runs("network").await, [reset]);
 }
 
 #[tokio::test]
@@ -111,7 +111,7 @@ async fn an_old_push_is_not_applied_if_the_host_does_not_list_what_followed() {
     rig.follows('a', 'b', NETWORK);
     rig.follows('b', 'c', &[README[0]; 300]);
     rig.head('c');
-    assert!(is_superseded(&rig.fetch(&rig.push("network", 'a', 'b').await).await.unwrap()));
+    assert!(is_superseded(&rig.start(&rig.push("network", 'a', 'b').await).await.unwrap()));
 }
 
 #[tokio::test]
@@ -151,7 +151,7 @@ async fn the_subject_of_a_commit_is_read_once_if_no_delivery_has_named_it() {
 #[tokio::test]
 async fn a_commit_that_arrives_with_the_merge_of_a_pull_belongs_to_that_push() {
     let rig = rig(GITHUB).await;
-    rig.scene.report(&rig.fetched_push("network", '0', 'a').await, Outcome::Applied, None).await;
+    rig.finish(&rig.fetched_push("network", '0', 'a').await).await;
     // Grace pushes b. Ada has c, merges b into it, and pushes that as d.
     let commit = |digit| {
         let parents =
@@ -183,6 +183,10 @@ async fn a_commit_that_arrives_with_the_merge_of_a_pull_belongs_to_that_push() {
         .unwrap();
     let run = rig.fetched_push("network", 'b', 'd').await;
     let run = states.read_run(&run.estate, &run.run).await.unwrap();
-    let authors = approval::authors_with(&states, &run, Some(Default::default())).await.unwrap();
+    let board = rig.scene.board().await;
+    let view = View::new(&board);
+    let no_pull_requests = Some(Default::default());
+    let authors = approval::authors_with(&states, &deployment, &view, &run, no_pull_requests);
+    let authors = authors.await.unwrap();
     assert_eq!(authors.logins, BTreeSet::from(["ada".to_owned()]));
 }

@@ -1,16 +1,13 @@
 //! The ledgers of format 3, as `plumb serve` of release 50ae709e wrote them. Each commit is renamed
 //! to one repeated digit, and the head of the branch is `d`. `network` comes before `service`.
 
-use super::released_holds::{NoExecutions, check_branch, restore};
-use super::rig::{Rig, rig_with_repository};
+use super::upgraded::{Upgraded, estate};
 use engine_model::environment::identifiers::RunId;
-use run_control::order::objections::{Plan, recheck};
-use run_control::order::{Coordinator, OrderAnswer};
-use run_model::codes::BLOCKED;
-use run_model::hold::{EarlierProblem, HoldReason, HoldReasons, Problem, Push};
-use run_model::reference::{EstateReference, Outcome, RunReference};
+use run_model::hold::{EarlierProblem, HoldReason, Problem, Push};
+use run_model::reference::Outcome;
+use run_model::status::Status;
 use serde_json::Value;
-use test_runs::fake_host::{GITHUB, sha};
+use test_runs::fake_host::sha;
 
 const FIXTURE: &str = include_str!("order-50ae709e.json");
 const STAGES: &str = "[[stages]]\nname = 'staging'\nestates = ['network']\n\
@@ -19,137 +16,72 @@ const STAGES: &str = "[[stages]]\nname = 'staging'\nestates = ['network']\n\
 const PLATFORM: &str =
     "[estates.platform]\nrepository = 'github.com/acme/infra'\npaths = ['platform']\n";
 
-/// Each story, and the kind of the hold on `network` and on `service`.
-const STORIES: &[(&str, Option<&str>, Option<&str>)] = &[
-    ("quiet", None, None),
-    ("failed_upstream", None, None),
-    ("rejected_upstream", Some("declined"), None),
-    ("rejected_outputs", None, None),
-    ("failed_in_staging", None, None),
-    ("skipped_in_staging", None, Some("earlier")),
-    ("rolled_back_in_staging", Some("rolled_back"), None),
-    ("rolled_back", None, Some("rolled_back")),
-    ("destroyed", None, Some("destroyed")),
-    ("force_pushed", None, Some("force_pushed")),
+/// Each story, and the standing of `network` and of `service`.
+const STORIES: &[[&str; 3]] = &[
+    ["quiet", "at d: not held", "at d: not held"],
+    ["failed_upstream", "at a: open_change", "at a: open_change"],
+    ["rejected_upstream", "at a: refused", "at a: earlier"],
+    ["rejected_outputs", "at d: not held", "at a: open_change"],
+    ["failed_in_staging", "at a: open_change", "at a: earlier"],
+    ["skipped_in_staging", "at d: not held", "at a: open_change"],
+    ["rolled_back_in_staging", "at a: rolled_back", "at a: earlier"],
+    ["rolled_back", "at d: not held", "at a: rolled_back"],
+    ["destroyed", "at d: not held", "at -: destroyed"],
+    ["force_pushed", "at a: not held", "at b: force_pushed"],
 ];
 
-#[derive(Clone, Copy, Debug, PartialEq)]
-enum Form {
-    Released,
-    Rewritten,
-}
-
-const FORMS: [Form; 2] = [Form::Released, Form::Rewritten];
-
-fn estate(name: &str) -> EstateReference {
-    name.to_owned().try_into().unwrap()
-}
-
-/// A deployment that requires no approvals, with the records of one story.
-async fn upgraded(story: &str, form: Form) -> Rig {
+async fn upgraded(story: &str) -> Upgraded {
     let layout = match story {
         "failed_in_staging" | "skipped_in_staging" | "rolled_back_in_staging" => STAGES,
         "rejected_outputs" => PLATFORM,
         _ => "",
     };
-    let settings = format!("{layout}[approvals]\nrequired = false");
-    let rig = rig_with_repository(GITHUB, "webhook_secret = 'hook'\n", &settings).await;
     let fixture: Value = serde_json::from_str(FIXTURE).unwrap();
-    restore(&rig, &fixture[story]).await;
-    rig.head('d');
-    if form == Form::Rewritten {
-        let states = rig.scene.environment.run_states().await.unwrap();
-        states.renew_ledgers().await.unwrap();
-    }
-    rig
-}
-
-/// Pushes a change of one estate, and returns its fetched run.
-async fn push(rig: &Rig, estate: &str, before: char, after: char) -> RunReference {
-    let file = format!("{estate}/main.tf");
-    rig.follows(before, after, &[(&file, &file)]);
-    rig.fetched_push(estate, before, after).await
-}
-
-/// Lets a run plan, or returns the estate that blocks it.
-async fn blocker(rig: &Rig, run: &RunReference, story: &'static str) -> Option<EstateReference> {
-    let executions = NoExecutions(story);
-    let coordinator = Coordinator::open(&rig.scene.environment, &executions).await.unwrap();
-    let answer = Box::pin(coordinator.check(&run.estate, &run.run)).await.unwrap();
-    if answer == OrderAnswer::Success {
-        return None;
-    }
-    assert_eq!(answer, OrderAnswer::Failed { code: BLOCKED.to_owned() }, "{story}");
-    let states = rig.scene.environment.run_states().await.unwrap();
-    let state = states.read_run(&run.estate, &run.run).await.unwrap();
-    Some(state.progress.blocked_by.unwrap().estate)
-}
-
-/// The causes for which a run's plan needs a person. None of them needs an override.
-async fn hold_on(rig: &Rig, run: &RunReference) -> HoldReasons {
-    let states = rig.scene.environment.run_states().await.unwrap();
-    let deployment = rig.scene.environment.deployment().await.unwrap();
-    let run = states.read_run(&run.estate, &run.run).await.unwrap();
-    let origin = Box::pin(recheck(&states, &deployment, &run, Plan::New)).await.unwrap();
-    assert!(!origin.needs_override());
-    let mut hold = states.ledger(&run).await.unwrap().hold_on(&run.facts());
-    hold.extend(origin.hold.iter().cloned());
-    hold
-}
-
-fn in_network(commit: char, problem: Problem, is_in_stage: bool) -> HoldReason {
-    let push = Push::Commit(sha(commit));
-    HoldReason::Earlier(EarlierProblem { estate: estate("network"), is_in_stage, push, problem })
+    Upgraded::new(layout, &fixture[story], 'd').await
 }
 
 #[tokio::test]
-async fn ledgers_keep_their_holds() {
-    for &(story, network, service) in STORIES {
-        for form in FORMS {
-            let rig = upgraded(story, form).await;
-            let states = rig.scene.environment.run_states().await.unwrap();
-            for (name, kind) in [("network", network), ("service", service)] {
-                let ledger = states.stored_ledger(&estate(name)).await.unwrap().unwrap();
-                assert!(ledger.has_ever_applied(), "{story}, {form:?}, {name}");
-                let hold = serde_json::to_value(ledger.hold()).unwrap();
-                let reasons = hold.as_array().unwrap().iter();
-                let kinds: Vec<_> = reasons.filter_map(|reason| reason["kind"].as_str()).collect();
-                assert_eq!(kinds, kind.as_slice(), "{story}, {form:?}, {name}");
-            }
-        }
+async fn ledgers_keep_their_holds_and_commits() {
+    let mut found = Vec::new();
+    for &[story, ..] in STORIES {
+        let upgraded = upgraded(story).await;
+        let network = upgraded.standing("network").await;
+        found.push([story.to_owned(), network, upgraded.standing("service").await]);
     }
+    assert_eq!(found, STORIES);
+}
+
+#[tokio::test]
+async fn a_quiet_estate_keeps_its_files_and_applies_its_next_push() {
+    let upgraded = upgraded("quiet").await;
+    assert_eq!(upgraded.push("docs", 'd', 'e').await, []);
+    assert_eq!(upgraded.rig.scene.started.runs(), []);
+    let [run] = &upgraded.push("service", 'e', 'f').await[..] else { panic!() };
+    assert_eq!(run.estate, estate("service"));
 }
 
 #[tokio::test]
 async fn a_needed_override_becomes_a_hold() {
-    for (story, commit, problem) in [
-        ("skipped_in_staging", 'b', Problem::Superseded),
-        ("rolled_back_in_staging", 'd', Problem::RolledBack),
-    ] {
-        let expected = HoldReasons::from_iter([in_network(commit, problem, true)]);
-        for form in FORMS {
-            let rig = upgraded(story, form).await;
-            let run = push(&rig, "service", 'd', 'e').await;
-            assert_eq!(blocker(&rig, &run, story).await, None, "{story}, {form:?}");
-            assert_eq!(hold_on(&rig, &run).await, expected, "{story}, {form:?}");
-        }
-    }
+    let upgraded = upgraded("skipped_in_staging").await;
+    assert_eq!(upgraded.push("service", 'd', 'e').await, []);
+    let run = upgraded.open_run("service").await.unwrap();
+    assert_eq!(run.status(), Status::WaitingForApproval);
+    assert!(run.request.hold.contains(&HoldReason::OpenChange) && !run.request.needs_override());
 }
 
 #[tokio::test]
-async fn no_push_lifts_a_block() {
+async fn a_blocked_estate_waits_and_no_push_lifts_that() {
     for (story, expected) in [
-        ("quiet", None),
-        ("failed_upstream", Some("network")),
-        ("rejected_upstream", Some("network")),
-        ("rejected_outputs", Some("platform")),
-        ("failed_in_staging", Some("network")),
+        ("failed_upstream", "network"),
+        ("rejected_upstream", "network"),
+        ("rejected_outputs", "platform"),
+        ("failed_in_staging", "network"),
+        ("rolled_back_in_staging", "network"),
     ] {
-        for form in FORMS {
-            let rig = upgraded(story, form).await;
-            let run = push(&rig, "service", 'd', 'e').await;
-            assert_eq!(blocker(&rig, &run, story).await, expected.map(estate), "{story}, {form:?}");
-        }
+        let upgraded = upgraded(story).await;
+        assert_eq!(upgraded.push("service", 'd', 'e').await, [], "{story}");
+        let run = upgraded.open_run("service").await.unwrap();
+        assert_eq!(run.progress.waiting_for.expect(story).estate, estate(expected), "{story}");
     }
 }
 
@@ -162,36 +94,57 @@ async fn setbacks_hold_after_the_fix() {
         // The fix does not concern production, so it has also superseded the push.
         ("failed_in_staging", &[Problem::Failed, Problem::Superseded]),
     ] {
-        let is_in_stage = story == "failed_in_staging";
-        let expected: HoldReasons =
-            problems.iter().map(|problem| in_network('d', *problem, is_in_stage)).collect();
-        for form in FORMS {
-            let rig = upgraded(story, form).await;
-            let fix = push(&rig, "network", 'd', 'e').await;
-            rig.scene.report(&fix, Outcome::Applied, None).await;
-            let run = push(&rig, "service", 'e', 'f').await;
-            assert_eq!(blocker(&rig, &run, story).await, None, "{story}, {form:?}");
-            assert_eq!(hold_on(&rig, &run).await, expected, "{story}, {form:?}");
+        let upgraded = upgraded(story).await;
+        let scene = &upgraded.rig.scene;
+        assert_eq!(upgraded.push("network", 'd', 'e').await, [], "{story}");
+        let fix = upgraded.open_run("network").await.unwrap().reference();
+        scene.approve(&fix).await;
+        scene.report(&fix, Outcome::Applied, None).await;
+        assert_eq!(upgraded.execute().await, [], "{story}");
+
+        let mut expected = Vec::new();
+        for problem in problems {
+            expected.push(HoldReason::Earlier(EarlierProblem {
+                estate: estate("network"),
+                is_in_stage: story == "failed_in_staging",
+                push: Push::Commit(sha('d')),
+                problem: *problem,
+            }));
         }
+        expected.push(HoldReason::OpenChange);
+        let run = upgraded.open_run("service").await.unwrap();
+        assert_eq!(run.status(), Status::WaitingForApproval, "{story}");
+        assert_eq!(Vec::from_iter(run.request.hold.iter().cloned()), expected, "{story}");
     }
 }
 
 #[tokio::test]
-async fn branch_checks_start_no_run() {
-    for &(story, ..) in STORIES {
-        let rig = upgraded(story, Form::Released).await;
-        // The second check reads the ledgers that the first has rewritten.
-        check_branch(&rig, story).await;
-        check_branch(&rig, story).await;
-        assert!(rig.host.count("git/ref/heads/main") >= 2, "{story}: the branch was not checked");
-        assert_eq!(rig.host.count("compare/"), 0, "{story}: old commits were compared again");
+async fn branch_checks_start_no_apply() {
+    for &[story, ..] in STORIES {
+        let upgraded = upgraded(story).await;
+        assert_eq!(upgraded.check().await, [], "{story}");
+        let started = upgraded.rig.scene.started.runs();
+        assert_eq!(upgraded.check().await, [], "{story}");
+        assert_eq!(upgraded.rig.scene.started.runs(), started, "{story}");
+        let host = &upgraded.rig.host;
+        assert!(host.count("git/ref/heads/main") >= 2, "{story}: the branch was not checked");
+        assert_eq!(host.count("compare/"), 0, "{story}: old commits were compared again");
     }
+}
+
+#[tokio::test]
+async fn two_functions_may_convert_at_once() {
+    let alone = upgraded("failed_upstream").await;
+    let together = upgraded("failed_upstream").await;
+    let (first, second) = tokio::join!(together.rig.scene.board(), together.rig.scene.board());
+    assert_eq!(first, second);
+    assert_eq!(first, alone.rig.scene.board().await);
 }
 
 #[tokio::test]
 async fn an_early_approval_opens() {
-    let rig = upgraded("approved_early", Form::Released).await;
-    let states = rig.scene.environment.run_states().await.unwrap();
+    let upgraded = upgraded("approved_early").await;
+    let states = upgraded.rig.scene.environment.run_states().await.unwrap();
     let run = RunId::from_stored("3d62933b34c352d4a91fb5a93255dafa");
     let approval = states.early_approval(&estate("service"), &run).await.unwrap().unwrap();
     assert_eq!(approval.principal.as_str(), "grace");

@@ -1,17 +1,24 @@
 //! A deployment on a directory whose repository is at a [`FakeHost`].
 
+use crate::functions::Functions;
 use crate::reports::hosts::{SkippingClock, served_by};
-use crate::steps::{Scene, scene, success};
+use crate::steps::{Scene, scene};
 use bytes::Bytes;
 use engine_model::environment::identifiers::RunId;
 use http::Response;
 use modules::Reach;
 use modules::bundle::BundleFiles;
 use run_control::fetch::module_installation::ModuleNetwork;
+use run_control::jobs::JobAnswer;
 use run_model::author::Author;
-use run_model::reference::{Answer, Invocation, Mode, RunReference};
+use run_model::board::View;
+use run_model::codes::UNTOUCHED;
+use run_model::ids::run_of;
+use run_model::kind::RunKind;
+use run_model::reference::{Answer, Invocation, Mode, Outcome, RunReference};
 use run_model::source::{Commit, RunSource};
 use run_model::state::NewRun;
+use run_model::status::Status;
 use run_step::error::StepError;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -19,6 +26,7 @@ use std::sync::Arc;
 use test_environment::SetClock;
 use test_runs::fake_host::{FakeHost, GITLAB, response, sha};
 use test_runs::usual_kind;
+use vcs::host::RepositoryHosts;
 
 pub(super) const PROJECT: &str =
     "[estates.network]\ndirectory = 'network'\n[estates.service]\ndirectory = 'service'\n";
@@ -38,7 +46,7 @@ pub(super) async fn rig(repository: &'static str) -> Rig {
 
 /// A test deployment with `more` appended to its `deployment.toml`.
 pub(super) async fn rig_with(repository: &'static str, extra_settings: &str) -> Rig {
-    rig_with_repository(repository, "", extra_settings).await
+    rig_with_repository(repository, "webhook_secret = 's'\n", extra_settings).await
 }
 
 /// A test deployment with `keys` added to its repository's table, and `more` appended to its
@@ -59,7 +67,11 @@ pub(super) async fn rig_with_repository(
     scene.environment.clock = Arc::new(SkippingClock(clock.clone()));
     // Beginning a run also stores the deployment's settings.
     scene.begin("first", Mode::Drift).await;
-    Rig { scene, host: Arc::default(), clock, repository }
+    let host = Arc::new(FakeHost::default());
+    for pull_requests in ["/pulls", "/merge_requests"] {
+        host.json(pull_requests, &json!([]));
+    }
+    Rig { scene, host, clock, repository }
 }
 
 impl Rig {
@@ -94,10 +106,66 @@ impl Rig {
         states.begin_run(states.new_origin(&new)).await.unwrap().0.reference()
     }
 
+    /// Records the run of a push, as its webhook does.
     pub(super) async fn push(&self, estate: &str, before: char, after: char) -> RunReference {
-        self.begin(estate, Mode::Deploy, self.commit(after, None), Some(before)).await
+        self.clock.advance(1);
+        let estate = estate.to_owned().try_into().unwrap();
+        let commit = self.commit(after, None);
+        let new = NewRun {
+            run: run_of(&commit, &estate, Mode::Deploy, Some(&sha(before))),
+            estate,
+            kind: RunKind::Push,
+            source: RunSource::Commit(commit),
+            before: Some(sha(before)),
+            author: Author::Login("ada".into()),
+            authors: BTreeSet::new(),
+            bundle: None,
+            plan: None,
+        };
+        let states = self.scene.environment.run_states().await.unwrap();
+        states.begin_push(new, None).await.unwrap().reference()
     }
 
+    fn functions<'a>(&'a self, hosts: &'a RepositoryHosts) -> Functions<'a> {
+        let environment = &self.scene.environment;
+        Functions { environment, hosts, repositories: hosts, executions: &self.scene.started }
+    }
+
+    /// Begins the execution of a run's present job, or its first one. Returns the first state.
+    pub(super) async fn start(&self, run: &RunReference) -> Result<JobAnswer, StepError> {
+        let hosts = served_by(&self.host, &self.scene.environment).await;
+        self.functions(&hosts).begin(self.scene.with_job(run).await).await
+    }
+
+    /// Performs one state of an execution, and returns the next.
+    pub(super) async fn step(&self, state: JobAnswer) -> JobAnswer {
+        let hosts = served_by(&self.host, &self.scene.environment).await;
+        self.functions(&hosts).step(state).await.unwrap()
+    }
+
+    /// Takes the execution of a run's present job to its end, and returns the last state.
+    pub(super) async fn finish(&self, run: &RunReference) -> JobAnswer {
+        let hosts = served_by(&self.host, &self.scene.environment).await;
+        self.functions(&hosts).finish(self.start(run).await.unwrap()).await.unwrap()
+    }
+
+    /// The open runs of an estate, oldest first.
+    pub(super) async fn open_runs(&self, estate: &str) -> Vec<RunId> {
+        let board = self.scene.board().await;
+        let estate = View::new(&board).estate(&estate.to_owned().try_into().unwrap());
+        estate.unwrap().runs.into_iter().cloned().collect()
+    }
+
+    /// Reports a run if the board has ended it, and returns the run that has taken its place.
+    pub(super) async fn successor(&self, run: &RunReference) -> Option<RunId> {
+        if !self.open_runs(run.estate.0.as_str()).await.contains(&run.run) {
+            self.finish(run).await;
+            assert_eq!(self.scene.state(run).await.status(), Status::Superseded);
+        }
+        self.scene.state(run).await.superseded_by().cloned()
+    }
+
+    /// Calls only the `fetch` function.
     pub(super) async fn fetch(&self, run: &RunReference) -> Result<Answer, StepError> {
         let environment = &self.scene.environment;
         let network = ModuleNetwork { https: self.host.clone(), reach: Reach::Networks };
@@ -116,9 +184,26 @@ impl Rig {
     ) -> RunReference {
         self.head(after);
         self.archive(after, FILES);
-        let run = success(self.fetch(&self.push(estate, before, after).await).await.unwrap());
+        let run = self.fetch_job(&self.push(estate, before, after).await).await;
         self.record_plan(estate, after).await;
         run
+    }
+
+    /// Puts a run on the board, and takes it up to its plan.
+    pub(super) async fn fetch_job(&self, run: &RunReference) -> RunReference {
+        let first = self.start(run).await.unwrap();
+        assert!(matches!(first, JobAnswer::Fetch { .. }), "{first:?}");
+        match self.step(first).await {
+            JobAnswer::Plan { run } => run,
+            other => panic!("{other:?}"),
+        }
+    }
+
+    /// Whether a run ends as unaffected, without being fetched.
+    pub(super) async fn is_skipped(&self, run: &RunReference) -> bool {
+        let first = self.start(run).await.unwrap();
+        matches!(first, JobAnswer::Ended { outcome: Outcome::Planned, .. })
+            && self.scene.state(run).await.progress.code.as_deref() == Some(UNTOUCHED)
     }
 
     /// Records that the plan of a commit has read no files.

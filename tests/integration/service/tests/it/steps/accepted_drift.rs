@@ -27,7 +27,7 @@ async fn a_data_source_that_answers_anew_refuses_a_plan_unless_the_estate_accept
         let files = [("plumb.toml", PLUMB), ("network/main.tf.json", &main.to_string())];
         tick(1);
         let run = success(scene.fetch(&scene.begin("r1", Mode::Deploy).await, &files).await);
-        let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!() };
+        let run = scene.plan_for_approval(&run).await;
         scene.approve(&run).await;
         tick(2);
         for answer in [scene.validate(&run).await, scene.apply(&run).await] {

@@ -14,20 +14,22 @@ use project_settings::secrets::{Secret, SecretError, Secrets};
 use redaction::Redactor;
 use run_api::{Api, ApiRequest, ApiResponse};
 use run_model::author::Author;
-use run_model::kind::RunKind;
-use run_model::reference::{EstateReference, Outcome, RunReference};
-use run_model::source::{Commit, RunSource};
+use run_model::ids::run_of;
+use run_model::reference::{EstateReference, Mode, Outcome, RunReference};
+use run_model::source::{Commit, Revision, RevisionName, RunSource};
 use run_model::state::NewRun;
 use run_store::artifact;
 use run_store::catalog::Publication;
 use serde_json::{Value, json};
 use state_machine::executions::{ExecutionError, Executions};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use test_environment::SetClock;
+use test_runs::usual_kind;
 use values::quote::percent_encoded;
 
 const DEPLOYMENT: &str = r#"
 [repositories."github.com/acme/infra"]
+webhook_secret = "plumbline/webhook"
 [estates.network]
 repository = "github.com/acme/infra"
 [estates.service]
@@ -72,6 +74,8 @@ impl Secrets for Unused {
 struct Estates {
     scene: Scene,
     clock: Arc<SetClock>,
+    /// The commits of the branch, oldest first.
+    commits: Mutex<Vec<String>>,
 }
 
 fn reference(estate: &str) -> EstateReference {
@@ -84,37 +88,56 @@ impl Estates {
         let clock = Arc::new(SetClock::at(1_000_000));
         scene.environment.clock = clock.clone();
         scene.settle_in().await;
-        Estates { scene, clock }
+        Estates { scene, clock, commits: Mutex::default() }
     }
 
-    /// Plans a push of ada's, without rendering it.
+    /// Plans a commit of ada's, without rendering it.
     async fn plan(&self, estate: &str, sha: &str, main: &str) -> RunReference {
         self.plan_by("ada", estate, sha, main).await
     }
 
     async fn plan_by(&self, login: &str, estate: &str, sha: &str, main: &str) -> RunReference {
         self.clock.advance(1);
+        let project = format!("[estates.{estate}]\ndirectory = \"{estate}\"\n");
+        let path = format!("{estate}/main.tf");
+        let hosted = Hosted::with(&[("plumb.toml", &project), (&path, main)]);
+        let mut commits = self.commits.lock().unwrap().clone();
+        let mut before = commits.last().cloned();
+        let is_new = commits.iter().all(|commit| commit != sha);
+        if is_new {
+            commits.push(sha.to_owned());
+            self.commits.lock().unwrap().clone_from(&commits);
+        }
+        hosted.advance(&Vec::from_iter(commits.iter().map(|sha| (sha.as_str(), path.as_str()))));
+
+        let is_push = is_new && estate == "network";
+        let commit = Commit { sha: sha.into(), ..commit() };
+        let estate = reference(estate);
+        let mut run = run_of(&commit, &estate, Mode::Deploy, before.as_deref());
+        let mut source = RunSource::Commit(commit.clone());
+        // A submitted run replaces those that the board has started for the other estate's pushes.
+        if !is_push {
+            let Commit { repository, branch, sha, .. } = commit;
+            source =
+                RunSource::Revision(Revision { repository, branch, name: RevisionName::Hash(sha) });
+            run = RunId::new(&*self.scene.environment.random);
+            before = None;
+        }
+        let author = Author::Login(login.into());
         let new = NewRun {
-            run: RunId::new(&*self.scene.environment.random),
-            estate: reference(estate),
-            kind: RunKind::Push,
-            source: RunSource::Commit(Commit { sha: sha.into(), ..commit() }),
-            before: None,
-            author: Author::Login(login.into()),
+            run,
+            estate,
+            kind: usual_kind(Mode::Deploy, &source, &author),
+            source,
+            before,
+            author,
             authors: Default::default(),
             bundle: None,
             plan: None,
         };
         let states = self.scene.environment.run_states().await.unwrap();
         let run = states.begin_run(states.new_origin(&new)).await.unwrap().0.reference();
-        let project = format!("[estates.{estate}]\ndirectory = \"{estate}\"\n");
-        let path = format!("{estate}/main.tf");
-        let files = [("plumb.toml", project.as_str()), (path.as_str(), main)];
-        let hosted = Hosted::with(&files);
-        hosted.commit(sha, &json!({"ahead_by": 0, "files": []}));
-        hosted.points("ref/heads/main", "commit", sha);
-        let run = success(self.scene.fetch_from(&hosted, &run).await.unwrap());
-        self.scene.plan(&run).await.run().clone()
+        self.scene.sign(&success(self.scene.fetch_from(&hosted, &run).await.unwrap())).await
     }
 
     async fn deploy(&self, estate: &str, sha: &str, main: &str) -> RunReference {
@@ -233,7 +256,7 @@ async fn a_resource_shows_who_changed_what_and_stays_after_its_removal() {
         "principal": "git:ada", "commit": "c2", "repository": "github.com/acme/infra",
         "pull_request": null, "on_deployment": true, "approved_by": "grace", "title": null,
         "authors": [], "earlier_commits": [],
-        "headline": {"what": "Rollback from c1 to c2", "who": "ada", "caution": "rollback"},
+        "headline": {"what": "Commit c2", "who": "ada"},
     });
     assert_eq!(*changed, expected);
     let page = estates.page(&url_of("terraform_data.a")).await;

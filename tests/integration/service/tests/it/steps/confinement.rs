@@ -36,13 +36,14 @@ async fn output(scene: &Scene, run: &str, value: &str) -> Result<String, String>
     let main = format!("output \"o\" {{\n  value = {value}\n}}\n");
     let files = [("plumb.toml", PLUMB), ("network/main.tf", &*main), ("shared/a.txt", "inside")];
     let run = success(scene.fetch(&scene.begin(run, Mode::Deploy).await, &files).await);
-    match scene.plan(&run).await {
+    match scene.try_to_plan(&run).await.unwrap() {
         Answer::Failed { run, code } => {
             let text = scene.report(&run, Outcome::Failed, Some(&code)).await.text;
             Err(text.split_whitespace().collect::<Vec<_>>().join(" "))
         }
-        Answer::ApprovalRequired { run } => {
-            Ok(scene.report(&run, Outcome::Waiting, None).await.text)
+        answer @ Answer::Success { .. } => {
+            let run = scene.await_approval(&run, &answer).await;
+            Ok(scene.current_report(&run).await.text)
         }
         other => panic!("{other:?}"),
     }

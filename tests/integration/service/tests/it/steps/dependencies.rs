@@ -25,23 +25,17 @@ async fn a_pull_request_names_the_estates_downstream_and_changes_no_dependencies
     let proposed = project("\"database\"");
     let merged = project("");
     let graph = async || {
-        let project = scene.environment.project().unwrap();
-        let root = scene.folder.path();
-        let store_environment = &*scene.environment.store_environment;
-        let stores =
-            run_store::stores::DeploymentStores { project: &project, root, store_environment };
-        let records = stores.runs().await.unwrap().get_all("~order/").await.unwrap();
-        // A proposal orders only the previews of its own commit.
-        records
-            .into_iter()
-            .filter(|(key, _)| !key.as_str().contains("/proposals/"))
-            .map(|(_, record)| record.body)
-            .collect::<Vec<_>>()
+        let board = scene.board().await;
+        let mut edges = Vec::new();
+        for (estate, declared, read) in board.dependencies() {
+            edges.extend(declared.union(read).map(|other| format!("{} {}", estate.0, other.0)));
+        }
+        edges
     };
     let push = scene.begin("r1", Mode::Deploy).await;
     success(scene.fetch(&push, &[("plumb.toml", &merged), ("network/main.tf", "")]).await);
     let before = graph().await;
-    assert_eq!(before.len(), 1);
+    assert_eq!(before, ["database network"]);
 
     let head = Commit { pull_request: Some(7), ..commit() };
     let run = scene.begin_at("r2", Mode::Plan, RunSource::Commit(head)).await;

@@ -8,8 +8,7 @@ async fn a_commit_that_no_longer_shows_the_dialect_names_the_setting() {
     let scene = scene(DEPLOYMENT);
     let files = [FILES, &[("network/a.tofu", "")]].concat();
     let run = success(scene.fetch(&scene.begin("r1", Mode::Deploy).await, &files).await);
-    let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
-    scene.render(&run).await;
+    let run = scene.plan_for_approval(&run).await;
     scene.approve(&run).await;
     success(scene.apply(&run).await);
 

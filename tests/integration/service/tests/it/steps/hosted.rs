@@ -31,8 +31,32 @@ impl Hosted {
     /// Adds a commit, with its comparison to `main`.
     pub(super) fn commit(&self, sha: &str, compared: &Value) {
         self.site.put(format!("/repos/acme/infra/tarball/{sha}"), self.archive.clone());
-        let path = format!("/repos/acme/infra/compare/1a2b...{sha}");
+        self.compare("1a2b", sha, compared);
+    }
+
+    pub(super) fn compare(&self, base: &str, head: &str, compared: &Value) {
+        let path = format!("/repos/acme/infra/compare/{base}...{head}");
         self.site.put(path, Page::json(compared.to_string()));
+    }
+
+    /// Moves `main` from the first of these commits to the last. Each changes one file.
+    pub(super) fn advance(&self, commits: &[(&str, &str)]) {
+        for (end, (head, _)) in commits.iter().enumerate() {
+            self.site.put(format!("/repos/acme/infra/tarball/{head}"), self.archive.clone());
+            self.points("ref/heads/main", "commit", head);
+            for (start, (base, _)) in commits[..end].iter().enumerate() {
+                let added = &commits[start + 1..=end];
+                let shas: Value = added.iter().map(|(sha, _)| json!({"sha": sha})).collect();
+                let files: Value =
+                    added.iter().map(|(_, file)| json!({"filename": file})).collect();
+                let count = added.len();
+                let ahead =
+                    json!({"ahead_by": count, "behind_by": 0, "commits": shas, "files": files});
+                self.compare(base, head, &ahead);
+                let behind = json!({"ahead_by": 0, "behind_by": count, "commits": [], "files": []});
+                self.compare(head, base, &behind);
+            }
+        }
     }
 
     /// Makes a ref or an annotated tag point at an object.

@@ -60,7 +60,7 @@ resource "terraform_data" "a" {
 }
 "#;
     let run = fetched(&scene, main).await;
-    let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
+    let run = scene.plan_for_approval(&run).await;
     assert_eq!(aws.take_visits().len(), 1);
     scene.approve(&run).await;
     let run = success(scene.apply(&success(scene.validate(&run).await)).await);

@@ -13,22 +13,19 @@ use views::run_report::{ChangeStanding, Progress};
 #[tokio::test]
 async fn a_push_is_fetched_planned_approved_validated_applied_and_told() {
     let scene = scene(DEPLOYMENT);
-    let run = scene.begin("r1", Mode::Deploy).await;
+    let run = scene.push().await;
     let run = success(scene.fetch(&run, FILES).await);
-    let run = match scene.plan(&run).await {
-        Answer::ApprovalRequired { run } => run,
-        other => panic!("{other:?}"),
-    };
-    let waiting = scene.report(&run, Outcome::Waiting, None).await;
+    let run = scene.plan_for_approval(&run).await;
+    let waiting = scene.current_report(&run).await;
     assert_eq!(waiting.status, Status::WaitingForApproval);
     assert!(waiting.text.contains("terraform_data.a"), "{}", waiting.text);
-    assert_eq!(scene.state(&run).await.progress.task_token.as_deref(), Some("token"));
+    assert_eq!(scene.board().await.jobs(), [], "a waiting run has no execution");
     let details = waiting.details.as_deref().unwrap();
     let plan = details.plan.as_ref().unwrap();
     assert_eq!(plan.counts.create, 2);
     assert_eq!(plan.changes.len(), 2);
     let comment_text = comment(&waiting);
-    let approve = format!("-digest={} r1", waiting.plan_digest.as_deref().unwrap());
+    let approve = format!("-digest={} {}", waiting.plan_digest.as_deref().unwrap(), run.run);
     assert!(comment_text.contains(&approve) && comment_text.contains("2 to add"), "{comment_text}");
     scene.approve(&run).await;
     let run = success(scene.validate(&run).await);
@@ -76,8 +73,8 @@ async fn modules_from_elsewhere_are_fetched_once_and_kept_in_the_bundle() {
     let run = scene.begin("r1", Mode::Deploy).await;
     let run = success(scene.fetch(&run, &files).await);
     assert_eq!(server.take_visits().len(), 1);
-    let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
-    let waiting = scene.report(&run, Outcome::Waiting, None).await;
+    let run = scene.plan_for_approval(&run).await;
+    let waiting = scene.current_report(&run).await;
     assert!(waiting.text.contains("module.m.terraform_data.c"), "{}", waiting.text);
     scene.approve(&run).await;
     let run = success(scene.validate(&run).await);
@@ -125,7 +122,9 @@ async fn nothing_is_applied_that_nobody_approved() {
     let scene = scene(DEPLOYMENT);
     let run = scene.begin("r1", Mode::Deploy).await;
     let run = success(scene.fetch(&run, FILES).await);
-    let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!() };
+    let run = scene.plan_for_approval(&run).await;
+    // Not even the board's word replaces the record of an approval.
+    scene.admit(&run).await;
     let Answer::Failed { code, run } = scene.apply(&run).await else { panic!("it was applied") };
     assert_eq!(code, "approval");
     let report = scene.report(&run, Outcome::Failed, Some(&code)).await;
@@ -153,7 +152,7 @@ async fn what_a_commit_says_of_approvals_and_stores_is_not_believed() {
     );
     let files = [("plumb.toml", plumb.as_str()), ("network/main.tf", CONFIGURATION)];
     let run = success(scene.fetch(&run, &files).await);
-    assert!(matches!(scene.plan(&run).await, Answer::ApprovalRequired { .. }));
+    scene.plan_for_approval(&run).await;
     assert!(!elsewhere.exists());
 }
 
@@ -176,8 +175,8 @@ async fn what_is_imported_is_counted_and_a_sensitive_id_is_not_told() {
     let run = scene.begin("r1", Mode::Deploy).await;
     let files = [("plumb.toml", PLUMB), ("network/main.tf", main)];
     let run = success(scene.fetch(&run, &files).await);
-    let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
-    let report = scene.report(&run, Outcome::Waiting, None).await;
+    let run = scene.plan_for_approval(&run).await;
+    let report = scene.current_report(&run).await;
     assert_eq!(report.changes.unwrap().import, 1);
     assert!(status_line(&report).contains("1 to import"), "{}", status_line(&report));
     assert!(report.details.is_some() && !format!("{report:?}").contains("canary"), "{report:?}");
@@ -234,12 +233,16 @@ async fn a_plan_that_went_stale_while_it_waited_is_rejected() {
     let scene = scene(DEPLOYMENT);
     let first = scene.begin("r1", Mode::Deploy).await;
     let first = success(scene.fetch(&first, FILES).await);
-    let Answer::ApprovalRequired { run: first } = scene.plan(&first).await else { panic!() };
-    let second = scene.begin("r2", Mode::Deploy).await;
-    let second = success(scene.fetch(&second, FILES).await);
-    let Answer::ApprovalRequired { run: second } = scene.plan(&second).await else { panic!() };
-    scene.approve(&second).await;
-    success(scene.apply(&second).await);
+    let first = scene.plan_for_approval(&first).await;
+    // Like the CLI, this shares the records with the deployment, but not the board.
+    let mut outside = super::scene(DEPLOYMENT);
+    outside.environment.variables = scene.environment.variables.clone();
+    let _bucket = super::live::with_bucket(&mut outside);
+    outside.environment.random = scene.environment.random.clone();
+    let second = success(outside.fetch(&outside.begin("r2", Mode::Deploy).await, FILES).await);
+    let second = outside.plan_for_approval(&second).await;
+    outside.approve(&second).await;
+    success(outside.apply(&second).await);
     scene.approve(&first).await;
     let Answer::Rejected { code, .. } = scene.validate(&first).await else { panic!() };
     assert_eq!(code, "stale");
@@ -271,8 +274,7 @@ resource "terraform_data" "c" {
     let run = scene.begin("r1", Mode::Deploy).await;
     let files = [("plumb.toml", PLUMB), ("network/main.tf", main)];
     let run = success(scene.fetch(&run, &files).await);
-    let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
-    scene.render(&run).await;
+    let run = scene.plan_for_approval(&run).await;
     scene.approve(&run).await;
     let run = success(scene.validate(&run).await);
     let Answer::Failed { code, run } = scene.apply(&run).await else { panic!("it was applied") };
@@ -302,8 +304,7 @@ async fn what_a_step_does_not_get_over_is_told_beside_the_plan() {
     let scene = scene(DEPLOYMENT);
     let run = scene.begin("r1", Mode::Deploy).await;
     let run = success(scene.fetch(&run, FILES).await);
-    let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
-    scene.render(&run).await;
+    let run = scene.plan_for_approval(&run).await;
     scene.approve(&run).await;
     // Leave the state as a step does whose retries have all failed.
     let hold_up =
@@ -335,17 +336,14 @@ async fn what_is_handed_on_is_as_small_for_ten_thousand_resources() {
     let files = [("plumb.toml", PLUMB), ("network/main.tf", main)];
     let run = scene.begin("r1", Mode::Deploy).await;
     let run = success(scene.fetch(&run, &files).await);
-    let run = match scene.plan(&run).await {
-        Answer::ApprovalRequired { run } => run,
-        other => panic!("{other:?}"),
-    };
-    let waiting = scene.report(&run, Outcome::Waiting, None).await;
+    let run = scene.plan_for_approval(&run).await;
+    let waiting = scene.current_report(&run).await;
     assert_eq!(waiting.changes.map(|changes| changes.add), Some(10_000));
     // The topic and the webhook receive this same JSON.
     assert!(serde_json::to_vec(&waiting).unwrap().len() < 8_192);
     success(scene.validate(&run).await);
     let answers = scene.answers.lock().unwrap();
-    assert_eq!(answers.len(), 4);
+    assert_eq!(answers.len(), 5);
     for answer in answers.iter() {
         assert!(answer.len() < 8_192, "{answer}");
     }
@@ -357,9 +355,10 @@ async fn every_commit_is_unpacked_afresh_at_the_same_path() {
     let main = r#"resource "terraform_data" "a" { input = [path.cwd, fileexists("left")] }"#;
     let files = [("plumb.toml", PLUMB), ("network/main.tf", main), ("README.md", "")];
     let run = success(scene.fetch(&scene.begin("r1", Mode::Deploy).await, &files[..2]).await);
-    let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
+    let run = scene.plan_for_approval(&run).await;
     scene.approve(&run).await;
     success(scene.apply(&run).await);
+    scene.report(&run, Outcome::Applied, None).await;
     let run = success(scene.fetch(&scene.begin("r2", Mode::Deploy).await, &files).await);
     std::fs::write(scene.environment.scratch.join("bundle/network/left"), "").unwrap();
     assert!(matches!(scene.plan(&run).await, Answer::NothingToDo { .. }));

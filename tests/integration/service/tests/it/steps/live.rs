@@ -7,7 +7,8 @@ use engine_model::environment::identifiers::Principal;
 use jiff::Timestamp;
 use providers::plugin::watchdog::WatchdogCommand;
 use run_control::run_log::run_log;
-use run_model::hold::HoldReason;
+use run_model::board::{self, ChangedOutputs, News, View};
+use run_model::hold::{HoldReason, Push};
 use run_model::run::StoredRun;
 
 use run_model::origin::Origin;
@@ -61,7 +62,7 @@ fn live_scene() -> (Scene, Arc<AtomicUsize>) {
 }
 
 /// Moves the runs and the artifacts to an emulated bucket.
-fn with_bucket(scene: &mut Scene) -> BucketServer {
+pub(super) fn with_bucket(scene: &mut Scene) -> BucketServer {
     let bucket = BucketServer::start();
     scene.environment.store_environment = Arc::new(OneBucket);
     for (name, value) in [
@@ -78,13 +79,16 @@ fn with_bucket(scene: &mut Scene) -> BucketServer {
 impl Scene {
     /// A validated run. `WAIT` in its configuration is a command that waits for [`Scene::release`].
     pub(super) async fn ready_to_apply(&self, run: &str, configuration: &str) -> RunReference {
+        self.validated(&self.begin(run, Mode::Deploy).await, configuration).await
+    }
+
+    async fn validated(&self, run: &RunReference, configuration: &str) -> RunReference {
         let released = self.folder.path().join("released");
         let wait = format!("until [ -e {} ]; do sleep 0.02; done", released.display());
         let configuration = configuration.replace("WAIT", &wait);
         let files = [("plumb.toml", PLUMB), ("network/main.tf", &configuration)];
-        let run = success(self.fetch(&self.begin(run, Mode::Deploy).await, &files).await);
-        let Answer::ApprovalRequired { run } = self.plan(&run).await else { panic!("no plan") };
-        self.render(&run).await;
+        let run = success(self.fetch(run, &files).await);
+        let run = self.plan_for_approval(&run).await;
         self.approve(&run).await;
         success(self.validate(&run).await)
     }
@@ -268,7 +272,7 @@ async fn a_stop_records_the_call_in_flight_and_starts_no_other() {
     let (scene, _) = live_scene();
     let configuration =
         provisioned("a", "", "WAIT") + &provisioned("b", "terraform_data.a", "true");
-    let run = scene.ready_to_apply("r1", &configuration).await;
+    let run = scene.validated(&scene.push().await, &configuration).await;
     let (answer, ()) = tokio::join!(scene.apply(&run), async {
         scene.log_with(&run, "terraform_data.a (local-exec): Executing").await;
         scene.stop(&run).await;
@@ -279,15 +283,19 @@ async fn a_stop_records_the_call_in_flight_and_starts_no_other() {
     let report = scene.report(&run, Outcome::Failed, Some("stopped")).await;
     assert_eq!(report.status, Status::Failed);
     assert!(!scene.log(&run).await.contains("terraform_data.b: Creating"));
-    let states = scene.environment.run_states().await.unwrap();
-    let state = states.read_run(&run.estate, &run.run).await.unwrap();
-    let ledger = states.ledger(&state).await.unwrap();
-    assert_eq!(ledger.applied(), None);
-    assert_eq!(ledger.behind(), 1);
-    assert_eq!(ledger.hold(), [HoldReason::Stopped { run: run.run.clone() }].into_iter().collect());
+    let board = scene.board().await;
+    let view = View::new(&board);
+    assert_eq!(view.estate(&run.estate).unwrap().applied, None);
+    assert_eq!(view.lacked(&run.estate).len(), 1);
 
-    // No claim is left, and the next plan has only the rest.
+    // No claim is left, and the next plan is held and has only the rest.
     let next = scene.ready_to_apply("r2", &configuration).await;
+    let states = scene.environment.run_states().await.unwrap();
+    let hold = states.read_run(&next.estate, &next.run).await.unwrap().request.hold;
+    assert_eq!(
+        hold,
+        [HoldReason::Refused { push: Push::Commit("1a2b".into()) }].into_iter().collect()
+    );
     let changes = scene.state(&next).await.progress.changes.unwrap();
     assert_eq!(changes.add, 1);
     assert_eq!(changes.destroy, 0);
@@ -331,6 +339,12 @@ async fn a_paused_run_that_was_taken_over_fails_even_after_its_transaction_is_cl
         let (mut scene, run, configuration) = paused_apply().await;
         let later = Arc::new(SetClock::at(scene.environment.clock.seconds() + delay));
         scene.environment.clock = Arc::new(QuickClock(later, Arc::default()));
+        // The scheduled check has given it up, but it has not been reported yet.
+        let job = scene.board().await.jobs().remove(0).id;
+        let outputs = ChangedOutputs::Unknown;
+        scene
+            .submit(News::Ended { job, outcome: board::Outcome::Lost, outputs, continues: false })
+            .await;
         let apply = async |run: &RunReference| {
             stays(apply_on(&scene.environment, invocation(run), &lambda(&scene)).await.unwrap())
         };
@@ -396,8 +410,7 @@ async fn a_stopped_apply_that_gets_no_build_ends_its_transaction_in_lambda() {
 async fn forged_progress_neither_follows_the_plan_nor_quotes_its_file() {
     let scene = scene(DEPLOYMENT);
     let run = success(scene.fetch(&scene.begin("r1", Mode::Deploy).await, super::FILES).await);
-    let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
-    scene.render(&run).await;
+    let run = scene.plan_for_approval(&run).await;
     let forged = serde_json::json!([{
         "step": "apply",
         "notes_before": u64::MAX,

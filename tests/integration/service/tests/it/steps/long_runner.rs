@@ -61,8 +61,9 @@ async fn fetched(scene: &Scene) -> RunReference {
 
 async fn approved(scene: &Scene) -> RunReference {
     let runner = lambda(scene).with_long_runner(LONG);
-    let planned = plan_on(&scene.environment, invocation(&fetched(scene).await), &runner).await;
-    let Answer::ApprovalRequired { run } = stays(planned.unwrap()) else { panic!("no plan") };
+    let run = fetched(scene).await;
+    let planned = plan_on(&scene.environment, invocation(&run), &runner).await;
+    let run = scene.await_approval(&run, &stays(planned.unwrap())).await;
     scene.approve(&run).await;
     run
 }
@@ -131,7 +132,7 @@ async fn a_plan_that_runs_out_of_time_moves_to_the_long_runner_or_fails() {
     assert_eq!(answer.unwrap(), StepAnswer::LongRunner { run: run.clone() });
     assert_eq!(scene.state(&run).await.progress.code, None);
     let answer = stays(plan_on(environment, invocation(&run), &build(&scene)).await.unwrap());
-    assert!(matches!(answer, Answer::ApprovalRequired { .. }), "{answer:?}");
+    assert!(success(answer).plan.is_some());
 
     let answer = plan_on(environment, invocation(&run), &expired(&scene)).await;
     assert_eq!(stays(answer.unwrap()), Answer::Failed { run, code: "too_long".into() });

@@ -50,7 +50,7 @@ async fn the_deployment_and_the_commit_choose_the_module_that_is_fetched_and_app
     ];
     let scene = scene(&format!("{DEPLOYMENT}variables.release = '2'"));
     let run = success(scene.fetch(&scene.begin("r1", Mode::Deploy).await, &files).await);
-    let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
+    let run = scene.plan_for_approval(&run).await;
     scene.approve(&run).await;
     let run = success(scene.apply(&success(scene.validate(&run).await)).await);
     let text = scene.report(&run, Outcome::Applied, None).await.text;
@@ -70,7 +70,7 @@ async fn the_deployment_chooses_the_provider() {
 
     let scene = scene(&format!("{DEPLOYMENT}variables.from = 'terraform.io/builtin'"));
     let run = success(scene.fetch(&scene.begin("r1", Mode::Deploy).await, &files).await);
-    let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
+    let run = scene.plan_for_approval(&run).await;
     scene.approve(&run).await;
     success(scene.apply(&success(scene.validate(&run).await)).await);
 }
@@ -95,7 +95,7 @@ async fn plumb_toml_can_skip_required_version() {
     let project = format!("{PLUMB}[language]\nignore_required_version = true\n");
     let files = [("plumb.toml", project.as_str()), ("network/main.tf", main)];
     let run = success(scene.fetch(&scene.begin("r1", Mode::Deploy).await, &files).await);
-    let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
+    let run = scene.plan_for_approval(&run).await;
     scene.approve(&run).await;
     success(scene.apply(&success(scene.validate(&run).await)).await);
 }

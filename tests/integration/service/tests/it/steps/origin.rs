@@ -2,13 +2,18 @@
 //! Invocations, responses and run states do not.
 
 use super::hosted::Hosted;
+use super::jobs::AnySecret;
 use super::{DEPLOYMENT, FILES, Scene, commit, scene, success};
-use engine_model::environment::identifiers::{Principal, RunId};
+use engine_model::environment::identifiers::Principal;
 use engine_model::record_format::key::EstateName;
 use engine_model::saved_plan::{PlanSigner, SavedPlan, UnverifiedPlan};
+use run_api::{Api, ApiRequest};
+use run_control::jobs::JobAnswer;
 use run_model::approvers::{Occasion, Refusal};
 use run_model::author::Author;
+use run_model::board::View;
 use run_model::kind::RunKind;
+use run_model::origin::{Admission, Origin};
 use run_model::reference::{Answer, EstateReference, Mode, Outcome, PlanReference, RunReference};
 use run_model::run::StoredRun;
 use run_model::source::{Commit, Revision, RevisionName, RunSource};
@@ -16,7 +21,7 @@ use run_model::status::Status;
 use run_store::approval::ApprovalError;
 use run_store::{approval, artifact};
 use serde_json::json;
-use test_runs::forge_kind;
+use test_runs::{forge_kind, forge_status};
 
 pub(super) fn without_approvals() -> Scene {
     scene(&format!("{DEPLOYMENT}[approvals]\nrequired = false\n"))
@@ -27,13 +32,51 @@ pub(super) fn assert_fails(answer: &Answer, expected: &str) {
     assert!(matches!(answer, Answer::Failed { code, .. } if code == expected), "{answer:?}");
 }
 
+#[track_caller]
+pub(super) fn assert_ends(answer: &JobAnswer, expected: &str) {
+    let has_failed = matches!(
+        answer,
+        JobAnswer::Ended { outcome: Outcome::Failed, code: Some(code), .. } if code == expected
+    );
+    assert!(has_failed, "{answer:?}");
+}
+
+#[track_caller]
+pub(super) fn admitted(answer: JobAnswer) -> RunReference {
+    match answer {
+        JobAnswer::Apply { run } => run,
+        other => panic!("{other:?}"),
+    }
+}
+
+#[track_caller]
+pub(super) fn waiting(answer: JobAnswer) -> RunReference {
+    match answer {
+        JobAnswer::AwaitsApproval { run } => run,
+        other => panic!("{other:?}"),
+    }
+}
+
 impl Scene {
-    /// A push that is planned, and not rendered yet.
-    pub(super) async fn planned(&self, name: &str) -> RunReference {
+    /// A run that is planned, and not rendered yet.
+    pub(super) async fn signed(&self, name: &str) -> RunReference {
         let run = success(self.fetch(&self.begin(name, Mode::Deploy).await, FILES).await);
-        let run = self.plan(&run).await.run().clone();
+        self.sign(&run).await
+    }
+
+    /// Plans a run, of which the board hears nothing.
+    pub(super) async fn sign(&self, run: &RunReference) -> RunReference {
+        let run = success(self.try_to_plan(run).await.unwrap());
         assert!(run.plan.is_some());
         run
+    }
+
+    /// Admits the plan of `run` without the board, so that only the other checks can refuse it.
+    pub(super) async fn forge_admission(&self, run: &RunReference) {
+        let admission = Admission::Plan(run.plan.clone().unwrap().plan_digest);
+        let states = self.environment.run_states().await.unwrap();
+        let admit = |origin: &mut Origin| origin.admission = admission.clone();
+        states.change_origin(&run.estate, &run.run, admit).await.unwrap();
     }
 
     pub(super) async fn fetched_pull_request(
@@ -113,7 +156,10 @@ async fn fetch_records_the_commit_its_place_and_the_archive() {
     ];
     let states = scene.environment.run_states().await.unwrap();
     for (index, (mode, source, sha, on_branch)) in cases.into_iter().enumerate() {
-        let run = scene.begin_at(&format!("r{index}"), mode, source).await;
+        let run = match mode {
+            Mode::Deploy => scene.push().await,
+            _ => scene.begin_at(&format!("r{index}"), mode, source).await,
+        };
         // Forge these fields in the run's state. None of them may have an effect.
         let elsewhere = Commit { sha: "elsewhere".into(), ..commit() };
         scene
@@ -140,18 +186,19 @@ async fn a_pull_request_cannot_pass_for_a_push() {
     scene.change(&run, |state| forge_kind(state, RunKind::Push)).await;
     let as_push = RunReference { mode: Mode::Deploy, ..run };
     assert_fails(&scene.fetch(&as_push, FILES).await, "unauthentic");
-    assert_fails(&scene.plan(&as_push).await, "unauthentic");
+    assert_fails(&scene.try_to_plan(&as_push).await.unwrap(), "unauthentic");
 }
 
 #[tokio::test]
 async fn a_signed_plan_is_not_applied_in_a_run_that_only_plans() {
     let scene = without_approvals();
-    let push = scene.planned("r1").await;
+    let push = admitted(scene.render(&scene.signed("r1").await).await);
     let drift = success(scene.fetch(&scene.begin("r2", Mode::Drift).await, FILES).await);
     for run in [scene.fetched_pull_request("r3", FILES).await, drift] {
         assert_eq!(run.bundle, push.bundle, "only the run differs");
         for mode in [run.mode, Mode::Deploy, Mode::Apply] {
             let run = RunReference { mode, plan: push.plan.clone(), ..run.clone() };
+            scene.forge_admission(&run).await;
             assert_fails(&scene.validate(&run).await, "unauthentic");
             assert_fails(&scene.apply(&run).await, "unauthentic");
         }
@@ -163,16 +210,19 @@ async fn a_signed_plan_is_not_applied_in_a_run_that_only_plans() {
 #[tokio::test]
 async fn a_plan_of_another_archive_or_with_other_options_is_not_applied() {
     let scene = without_approvals();
-    let run = scene.planned("r1").await;
     let files = [FILES, &[("network/script.sh", "")]].concat();
-    let other = success(scene.fetch(&scene.begin("r2", Mode::Deploy).await, &files).await);
-    let other = success(scene.plan(&other).await);
-    let swapped = RunReference { run: run.run.clone(), ..other };
-    assert_fails(&scene.plan(&swapped).await, "unauthentic");
+    let other = success(scene.fetch(&scene.begin("r0", Mode::Deploy).await, &files).await);
+    let other = scene.sign(&other).await;
+    let run = scene.signed("r1").await;
+    let swapped = RunReference { bundle: other.bundle, plan: other.plan, ..run.clone() };
+    assert_fails(&scene.try_to_plan(&swapped).await.unwrap(), "unauthentic");
     let key = scene.environment.key().await.unwrap();
     let unrefreshed = scene.with_changed_plan(&run, &key, |plan| plan.options.skip_refresh = true);
+    let archive = run.bundle.clone();
     for run in [swapped, unrefreshed.await] {
-        assert_fails(&scene.render(&run).await, "unauthentic");
+        let response = RunReference { bundle: archive.clone(), ..run.clone() };
+        assert_ends(&scene.render(&response).await, "unauthentic");
+        scene.forge_admission(&run).await;
         assert_fails(&scene.apply(&run).await, "unauthentic");
     }
     scene.assert_nothing_applied().await;
@@ -181,10 +231,11 @@ async fn a_plan_of_another_archive_or_with_other_options_is_not_applied() {
 #[tokio::test]
 async fn a_plan_of_another_estate_is_not_applied() {
     let scene = without_approvals();
-    let run = scene.planned("r1").await;
+    let run = scene.signed("r1").await;
     let key = scene.environment.key().await.unwrap();
     let database = EstateName::new("database").unwrap();
     let other = scene.with_changed_plan(&run, &key, |plan| plan.estate = database.clone()).await;
+    scene.forge_admission(&other).await;
     let answer = scene.apply(&other).await;
     assert!(matches!(answer, Answer::Rejected { .. }), "{answer:?}");
     let moved = RunReference { estate: EstateReference(database), ..other };
@@ -193,44 +244,86 @@ async fn a_plan_of_another_estate_is_not_applied() {
 }
 
 #[tokio::test]
+async fn a_plan_that_the_board_has_not_admitted_is_not_applied() {
+    let refuses = async |scene: &Scene, run: &RunReference| {
+        assert_fails(&scene.apply(run).await, "unauthentic");
+        let text = scene.current_report(run).await.text;
+        let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(text.contains("it is not this plan's turn to be applied"), "{text}");
+        scene.assert_nothing_applied().await;
+    };
+    let strict = scene(DEPLOYMENT);
+    let run = waiting(strict.render(&strict.signed("r1").await).await);
+    strict.record_approval(&run).await;
+    refuses(&strict, &run).await;
+
+    let lax = without_approvals();
+    let run = lax.signed("r1").await;
+    // A worker can write the run's state.
+    for status in [Status::Planned, Status::Approved, Status::Applying] {
+        lax.change(&run, |state| forge_status(state, status)).await;
+        refuses(&lax, &run).await;
+    }
+
+    // An admission is for one plan of the run.
+    let lax = without_approvals();
+    let first = lax.signed("r1").await;
+    let second = lax.sign(&RunReference { plan: None, ..first.clone() }).await;
+    let second = admitted(lax.render(&second).await);
+    refuses(&lax, &first).await;
+    success(lax.apply(&second).await);
+}
+
+#[tokio::test]
 async fn a_run_for_an_earlier_plan_applies_that_plan_only() {
-    let scene = without_approvals();
-    let first = scene.planned("r1").await;
-    let second = scene.planned("r2").await;
-    let states = scene.environment.run_states().await.unwrap();
-    let first_origin = states.origin(&first.estate, &first.run).await.unwrap().unwrap();
-    let origin = first_origin.applying(
-        RunId::from_stored("r3"),
-        first.plan.unwrap(),
-        first_origin.requested,
-    );
-    let run = states.begin_run(origin).await.unwrap().0.reference();
-    let other = RunReference { plan: second.plan, ..run.clone() };
-    assert_fails(&scene.render(&other).await, "unauthentic");
-    assert_fails(&scene.apply(&other).await, "unauthentic");
+    let grace = "[principals.grace]\nestates = ['*']\nactions = ['apply', 'approve']\n\
+                 git_logins = ['grace']\n";
+    let scene = scene(&format!("{DEPLOYMENT}{grace}"));
+    let other = scene.signed("r0").await.plan;
+    let plan = waiting(scene.render(&scene.signed("r1").await).await).plan.unwrap();
+    let body = json!({"estate": "network", "run": "r1", "plan_digest": plan.plan_digest});
+    let request = ApiRequest {
+        method: "POST".into(),
+        path: format!("/plans/{}/apply", plan.id),
+        body: body.to_string().into(),
+        principal: Some(Principal::from_stored("grace")),
+        ..ApiRequest::default()
+    };
+    let api = Api::open(&scene.environment, &scene.started, &AnySecret).await.unwrap();
+    api.handle(&request).await.unwrap();
+    let run = scene.started.runs().into_iter().find(|run| run.mode == Mode::Apply).unwrap();
+    let other = RunReference { plan: other, ..run };
+    assert_fails(&scene.validate(&other).await, "unauthentic");
+    assert!(matches!(scene.apply(&other).await, Answer::Failed { .. }));
     scene.assert_nothing_applied().await;
-    let run = success(scene.apply(&success(scene.render(&run).await)).await);
+
+    let answer = scene.begin_job(&Hosted::with(&[]), &other).await.unwrap();
+    let JobAnswer::Validate { run } = answer else { panic!("{answer:?}") };
+    assert_eq!(run.plan, Some(plan));
+    let run = success(scene.apply(&success(scene.validate(&run).await)).await);
     let report = scene.report(&run, Outcome::Applied, None).await;
     assert_eq!(report.details.unwrap().plan.unwrap().counts.create, 2);
 }
 
 #[tokio::test]
-async fn a_run_without_an_origin_can_only_finish_an_approved_plan() {
+async fn a_run_without_an_origin_can_only_finish_an_approved_apply() {
     for scene in [scene(DEPLOYMENT), without_approvals()] {
-        let run = scene.planned("r1").await;
+        let run = scene.signed("r1").await;
         scene.remove_origin(&run).await;
         // Repeating the request does not write the missing record of the request (the run's
         // origin).
         scene.begin("r1", Mode::Deploy).await;
         assert_fails(&scene.fetch(&run, FILES).await, "unauthentic");
-        assert_fails(&scene.plan(&run).await, "unauthentic");
-        assert_fails(&scene.render(&run).await, "unauthentic");
-        let waiting = scene.report(&run, Outcome::Waiting, None).await;
-        assert_eq!(waiting.status, Status::WaitingForApproval);
+        assert_fails(&scene.try_to_plan(&run).await.unwrap(), "unauthentic");
+        assert_ends(&scene.render(&run).await, "unauthentic");
+        scene.change(&run, |state| forge_status(state, Status::Applying)).await;
         assert!(matches!(scene.apply(&run).await, Answer::Failed { .. }));
+        scene.record_approval(&run).await;
+        scene.change(&run, |state| forge_status(state, Status::Approved)).await;
+        assert_fails(&scene.apply(&run).await, "unauthentic");
         scene.assert_nothing_applied().await;
-        scene.approve(&run).await;
-        success(scene.apply(&success(scene.validate(&run).await)).await);
+        scene.change(&run, |state| forge_status(state, Status::Applying)).await;
+        success(scene.apply(&run).await);
     }
 }
 
@@ -238,8 +331,8 @@ async fn a_run_without_an_origin_can_only_finish_an_approved_plan() {
 async fn an_author_cannot_approve_after_being_removed_from_the_state() {
     let ada = "[principals.ada]\nestates = ['*']\nactions = ['approve']\ngit_logins = ['ada']\n";
     let scene = scene(&format!("{DEPLOYMENT}{ada}"));
-    let run = scene.planned("r1").await;
-    scene.report(&run, Outcome::Waiting, None).await;
+    let run = success(scene.fetch(&scene.push().await, FILES).await);
+    let run = scene.plan_for_approval(&run).await;
     scene.change(&run, |state| state.request_copy_mut().author = Author::Schedule).await;
     let states = scene.environment.run_states().await.unwrap();
     let deployment = scene.environment.deployment().await.unwrap();
@@ -247,6 +340,8 @@ async fn an_author_cannot_approve_after_being_removed_from_the_state() {
     let ada = Principal::from_stored("ada");
     let digest = run.plan.unwrap().plan_digest;
     approval::waiting_plan(&state, &digest).unwrap();
-    let checked = approval::check(&states, &deployment, &state, &ada, Occasion::Waiting);
+    let board = scene.board().await;
+    let view = View::new(&board);
+    let checked = approval::check(&states, &deployment, &view, &state, &ada, Occasion::Waiting);
     assert!(matches!(checked.await, Err(ApprovalError::Refused(Refusal::OwnChange { .. }))));
 }

@@ -1,13 +1,18 @@
 //! Which changes concern an estate.
 
 use super::hosted::Hosted;
+use super::origin::assert_fails;
 use super::{DEPLOYMENT, FILES, PLUMB, Scene, commit, scene, success};
 use engine_model::environment::identifiers::RunId;
+use run_control::jobs::JobAnswer;
 use run_model::author::Author;
+use run_model::board::View;
+use run_model::ids::run_of;
 use run_model::kind::RunKind;
-use run_model::reference::{Answer, Mode, Outcome};
+use run_model::reference::{Answer, EstateReference, Mode, Outcome, RunReference};
 use run_model::source::{Commit, RunSource};
 use run_model::state::NewRun;
+use run_model::status::Status;
 use serde_json::{Value, json};
 use std::sync::Arc;
 use test_environment::SetClock;
@@ -82,49 +87,68 @@ async fn what_is_not_known_yet_or_is_missing_concerns_an_estate() {
     assert!(is_planned(&scene, json!([{"filename": "forgotten/main.tf"}])).await);
 }
 
+/// Records the run of a webhook.
+pub(super) async fn delivered(
+    scene: &Scene,
+    pusher: &str,
+    before: &str,
+    after: &str,
+) -> RunReference {
+    let commit = Commit { sha: after.into(), ..commit() };
+    let estate = "network".to_owned().try_into().unwrap();
+    let new = NewRun {
+        run: run_of(&commit, &estate, Mode::Deploy, Some(before)),
+        estate,
+        kind: RunKind::Push,
+        source: RunSource::Commit(commit),
+        before: Some(before.into()),
+        author: Author::Login(pusher.into()),
+        authors: Default::default(),
+        bundle: None,
+        plan: None,
+    };
+    let states = scene.environment.run_states().await.unwrap();
+    states.begin_run(states.new_origin(&new)).await.unwrap().0.reference()
+}
+
+/// The only open run of the estate, and its commit.
+async fn open_run(scene: &Scene, estate: &EstateReference) -> (RunId, String) {
+    let board = scene.board().await;
+    let view = View::new(&board);
+    let runs = view.estate(estate).unwrap().runs;
+    let [run] = runs[..] else { panic!("{runs:?}") };
+    (run.clone(), view.run(estate, run).unwrap().commit.unwrap().to_owned())
+}
+
 #[tokio::test]
 async fn a_push_that_is_delivered_late_does_not_undo_a_later_one() {
-    for (later, outdated) in [("modules/vpc/main.tf", true), ("README.md", false)] {
+    for later in ["modules/vpc/main.tf", "README.md"] {
         let scene = planned_once().await;
         let hosted = Hosted::with(FILES);
-        let commits = json!([{"sha": "later"}]);
-        let files = json!([{"filename": later}]);
-        hosted.commit(
-            "later",
-            &json!({"ahead_by": 1, "behind_by": 0, "commits": commits, "files": files}),
-        );
-        hosted.points("ref/heads/main", "commit", "later");
-        match scene.fetch_from(&hosted, &scene.begin("r2", Mode::Deploy).await).await.unwrap() {
-            Answer::Failed { code, .. } => assert!(outdated && code == "superseded", "{code}"),
-            answer => assert!(!outdated, "{answer:?}"),
-        }
+        hosted.advance(&[("1a2b", ""), ("early", "network/main.tf"), ("later", later)]);
+        let early = delivered(&scene, "ada", "1a2b", "early").await;
+        assert_fails(&scene.fetch_from(&hosted, &early).await.unwrap(), "superseded");
+        let (run, commit) = open_run(&scene, &early.estate).await;
+        assert_eq!(commit, "later");
+        assert!(scene.started.runs().iter().any(|started| started.run == run));
     }
 }
 
 #[tokio::test]
 async fn a_push_that_creates_the_branch_supersedes_the_runs_of_the_deleted_one() {
     let mut scene = planned_once().await;
-    let deleted = RunSource::Commit(Commit { sha: "deleted".into(), ..commit() });
-    let older = scene.begin_at("older", Mode::Deploy, deleted).await;
     let hosted = Hosted::with(FILES);
-    hosted.commit("deleted", &json!({"ahead_by": 0, "files": []}));
-    hosted.points("ref/heads/main", "commit", "deleted");
+    hosted.advance(&[("1a2b", ""), ("deleted", "network/main.tf")]);
+    let older = delivered(&scene, "ada", "1a2b", "deleted").await;
     success(scene.fetch_from(&hosted, &older).await.unwrap());
     scene.environment.clock = Arc::new(SetClock::at(1_000_060));
-    let states = scene.environment.run_states().await.unwrap();
-    let new = NewRun {
-        run: RunId::from_stored("created"),
-        estate: older.estate.clone(),
-        kind: RunKind::Push,
-        source: RunSource::Commit(commit()),
-        before: Some("0".repeat(40)),
-        author: Author::Login("ada".into()),
-        authors: Default::default(),
-        bundle: None,
-        plan: None,
-    };
-    let push = states.begin_run(states.new_origin(&new)).await.unwrap().0.reference();
-    success(scene.fetch_from(&Hosted::with(FILES), &push).await.unwrap());
-    let state = states.stored_run(&older.estate, &older.run).await.unwrap();
-    assert_eq!(state.superseded_by(), Some(&push.run));
+    hosted.points("ref/heads/main", "commit", "1a2b");
+    let push = delivered(&scene, "ada", &"0".repeat(40), "1a2b").await;
+    scene.begin_job(&hosted, &push).await.unwrap();
+    let (run, commit) = open_run(&scene, &push.estate).await;
+    assert_eq!(commit, "1a2b");
+    let answer = scene.resume(&older).await;
+    let JobAnswer::Ended { run: older, outcome, .. } = answer else { panic!("{answer:?}") };
+    assert_eq!(scene.report(&older, outcome, None).await.status, Status::Superseded);
+    assert_eq!(scene.state(&older).await.superseded_by(), Some(&run));
 }

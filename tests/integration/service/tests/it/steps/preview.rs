@@ -101,7 +101,7 @@ async fn a_preview_and_a_push_with_the_same_changes_have_one_change_digest() {
     let first = scene.fetched_pull_request("r1", FILES).await;
     scene.preview_and_render(&first).await;
     assert_eq!(digest(&first).await, None, "the estate has no lineage yet");
-    let push = scene.planned("r2").await;
+    let push = scene.signed("r2").await;
     scene.render(&push).await;
     let second = scene.fetched_pull_request("r3", FILES).await;
     scene.preview_and_render(&second).await;

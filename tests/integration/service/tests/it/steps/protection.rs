@@ -2,6 +2,7 @@
 
 use super::{DEPLOYMENT, FILES, Scene, scene, success};
 use engine_model::record_format::key::{EstateKeys, EstateName};
+use run_control::jobs::JobAnswer;
 use run_control::run_output::run_text;
 use run_control::selection::WithWorkers;
 use run_model::protection::{ESTATES_VARIABLE, ProtectedEstates};
@@ -34,8 +35,7 @@ async fn a_protected_run_leaves_no_artifact_that_standard_workers_can_read() {
     let unmarked = scene.environment.stores(&run.estate.0).await.unwrap().artifacts;
     let earlier = artifact::put_by_digest(&*unmarked, "notes", "earlier".into()).await.unwrap();
     protect(&mut scene, "network");
-    let planned = scene.plan(&success(scene.fetch(&run, FILES).await)).await;
-    assert!(matches!(scene.render(planned.run()).await, Answer::ApprovalRequired { .. }));
+    let planned = scene.plan_for_approval(&success(scene.fetch(&run, FILES).await)).await;
     for folder in ["bundles/", "notes/"] {
         for entry in unmarked.list(folder).await.unwrap() {
             let key = entry.key.as_str();
@@ -44,7 +44,7 @@ async fn a_protected_run_leaves_no_artifact_that_standard_workers_can_read() {
     }
     let own_artifacts = scene.environment.stores(&run.estate.0).await.unwrap().artifacts;
     assert_eq!(artifact::get(&*own_artifacts, &earlier).await.unwrap(), "earlier");
-    let archive = planned.run().bundle.as_ref().unwrap();
+    let archive = planned.bundle.as_ref().unwrap();
     assert_eq!(
         own_artifacts.list(&archive.key).await.unwrap().len(),
         1,
@@ -62,9 +62,12 @@ async fn report_reads_no_protected_artifact_for_a_standard_run() {
         let run = scene.begin("r1", Mode::Deploy).await;
         let stores = scene.environment.stores(&run.estate.0).await.unwrap();
         let stored = artifact::put(&*stores.artifacts, key, "secret".into()).await.unwrap();
-        let mut planned = scene.plan(&success(scene.fetch(&run, FILES).await)).await.run().clone();
+        let mut planned = scene.sign(&success(scene.fetch(&run, FILES).await)).await;
         key.clone_into(&mut planned.plan.as_mut().unwrap().artifact.key);
-        assert!(matches!(scene.render(&planned).await, Answer::Failed { .. }));
+        assert!(matches!(
+            scene.render(&planned).await,
+            JobAnswer::Ended { outcome: Outcome::Failed, .. }
+        ));
         let states = scene.environment.run_states().await.unwrap();
         let state = states.read_run(&run.estate, &run.run).await.unwrap();
         let text = run_text(&state, &stores, None).await;

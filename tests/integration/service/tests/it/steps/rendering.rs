@@ -1,12 +1,12 @@
 //! Approvers see the signed plan, whatever a planning function writes or responds.
 
-use super::origin::assert_fails;
+use super::origin::{assert_ends, waiting};
 use super::{DEPLOYMENT, FILES, PLUMB, Scene, scene, success};
 use engine_model::saved_plan::HmacKey;
 use run_control::notify::comment;
 use run_model::artifact::ArtifactReference;
 use run_model::counts::PlanCounts;
-use run_model::reference::{Answer, Mode, Outcome, RunReference};
+use run_model::reference::{Mode, Outcome, RunReference};
 use run_model::status::Status;
 use run_store::artifact;
 use test_runs::forge_status;
@@ -22,10 +22,9 @@ impl Scene {
 #[tokio::test]
 async fn a_rewritten_state_changes_neither_the_plan_nor_the_digest_that_is_shown() {
     let scene = scene(DEPLOYMENT);
-    let run = scene.planned("r1").await;
-    assert!(matches!(scene.render(&run).await, Answer::ApprovalRequired { .. }));
+    let other = scene.signed("r0").await.plan;
+    let run = waiting(scene.render(&scene.signed("r1").await).await);
     let plan = run.plan.clone().unwrap();
-    let other = scene.planned("r2").await.plan;
     let empty = PlanReport { id: Some(plan.id.to_string()), ..PlanReport::default() };
     let part = serde_json::to_vec(&StepReport { plan: Some(empty), ..StepReport::new() }).unwrap();
     let part = scene.stored_note(&run, part).await;
@@ -39,7 +38,7 @@ async fn a_rewritten_state_changes_neither_the_plan_nor_the_digest_that_is_shown
             state.progress.held_up = Some(note.clone());
         })
         .await;
-    let report = scene.report(&run, Outcome::Waiting, None).await;
+    let report = scene.current_report(&run).await;
     assert_eq!(report.plan_digest.as_ref(), Some(&plan.plan_digest));
     assert_eq!(report.changes.unwrap().add, 2);
     assert_eq!(report.details.as_ref().unwrap().plan.as_ref().unwrap().counts.create, 2);
@@ -52,7 +51,7 @@ async fn a_rewritten_state_changes_neither_the_plan_nor_the_digest_that_is_shown
 #[tokio::test]
 async fn a_run_has_no_plan_to_approve_until_it_is_rendered() {
     let scene = scene(DEPLOYMENT);
-    let run = scene.planned("r1").await;
+    let run = scene.signed("r1").await;
     scene.change(&run, |state| forge_status(state, Status::WaitingForApproval)).await;
     let states = scene.environment.run_states().await.unwrap();
     let state = states.read_with_rendering(&run.estate, &run.run).await.unwrap();
@@ -63,15 +62,16 @@ async fn a_run_has_no_plan_to_approve_until_it_is_rendered() {
 #[tokio::test]
 async fn only_one_plan_with_a_valid_mac_is_rendered() {
     let scene = scene(DEPLOYMENT);
-    let run = scene.planned("r1").await;
+    let other = scene.signed("r0").await.plan;
+    let run = scene.signed("r1").await;
     let unsigned = scene.with_changed_plan(&run, &HmacKey::new([7; 32]), |_| {}).await;
-    assert_fails(&scene.render(&unsigned).await, "unauthentic");
+    assert_ends(&scene.render(&unsigned).await, "unauthentic");
     let states = scene.environment.run_states().await.unwrap();
     assert_eq!(states.rendering(&run.estate, &run.run).await.unwrap(), None);
     let first = scene.render(&run).await;
     assert_eq!(scene.render(&run).await, first);
-    let second = RunReference { plan: scene.planned("r2").await.plan, ..run.clone() };
-    assert_fails(&scene.render(&second).await, "unauthentic");
+    let second = RunReference { plan: other, ..run.clone() };
+    assert_eq!(scene.render(&second).await, first);
     let rendering = states.rendering(&run.estate, &run.run).await.unwrap().unwrap();
     assert_eq!(rendering.plan, run.plan);
 }
@@ -80,8 +80,8 @@ async fn only_one_plan_with_a_valid_mac_is_rendered() {
 async fn the_log_only_grows_and_shows_the_plan_once() {
     let scene = scene(DEPLOYMENT);
     let run = success(scene.fetch(&scene.begin("r1", Mode::Deploy).await, FILES).await);
-    let run = scene.plan(&run).await.run().clone();
-    let waiting = scene.report(&run, Outcome::Waiting, None).await.text;
+    let run = scene.plan_for_approval(&run).await;
+    let waiting = scene.current_report(&run).await.text;
     scene.approve(&run).await;
     let run = success(scene.apply(&success(scene.validate(&run).await)).await);
     let done = scene.report(&run, Outcome::Applied, None).await.text;
@@ -110,11 +110,12 @@ output "copy" {
     let files = [("plumb.toml", PLUMB), ("network/main.tf", main)];
     let scene = scene(DEPLOYMENT);
     let push = success(scene.fetch(&scene.begin("r1", Mode::Deploy).await, &files).await);
-    let push = scene.plan(&push).await.run().clone();
+    let push = scene.plan_for_approval(&push).await;
     let proposed = scene.fetched_pull_request("r2", &files).await;
     scene.preview_and_render(&proposed).await;
-    for (run, outcome) in [(push, Outcome::Waiting), (proposed, Outcome::Planned)] {
-        let report = scene.report(&run, outcome, None).await;
+    scene.report(&proposed, Outcome::Planned, None).await;
+    for run in [push, proposed] {
+        let report = scene.current_report(&run).await;
         assert!(!format!("{report:?}").contains("canary"), "{report:?}");
         for shown in ["terraform_data.a will be created", "visible", "(sensitive value)"] {
             assert!(report.text.contains(shown), "{}", report.text);

@@ -97,8 +97,9 @@ async fn changes_by_terraform_after_the_migration_stop_plan_and_apply() {
     let run = success(plan(&scene, "r1", Mode::Deploy, &main).await);
 
     server.put("net", state(4, "theirs"));
-    for answer in [scene.apply(&run).await, plan(&scene, "r2", Mode::Deploy, &main).await] {
-        let message = refusal(&scene, answer).await;
+    let of_apply = refusal(&scene, scene.apply(&run).await).await;
+    let of_plan = refusal(&scene, plan(&scene, "r2", Mode::Deploy, &main).await).await;
+    for message in [of_apply, of_plan] {
         assert!(message.contains("has changes (serial 4)"), "{message}");
     }
 }

@@ -1,16 +1,14 @@
 //! Runs that are cancelled between steps or during one.
 
+use super::origin::assert_ends;
 use super::{DEPLOYMENT, FILES, scene, success};
 use engine_model::environment::clock::Clock;
 use engine_model::environment::identifiers::Principal;
 use jiff::Timestamp;
-use run_control::notify::{Notifier, NotifyError};
-use run_model::reference::{Answer, Mode, Outcome, ReportInvocation, RunReference};
-use run_model::run::Run;
+use run_model::reference::{Answer, Mode, Outcome, RunReference};
 use run_model::run::StoredRun;
 use run_model::run::lifecycle::Event;
 use run_model::status::Status;
-use run_step::error::StepError;
 use run_store::states::RunStates;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -53,7 +51,7 @@ async fn a_run_that_is_stopped_while_apply_gets_ready_changes_nothing() {
     let mut scene = scene(DEPLOYMENT);
     let run = scene.begin("r1", Mode::Deploy).await;
     let run = success(scene.fetch(&run, FILES).await);
-    let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
+    let run = scene.plan_for_approval(&run).await;
     scene.approve(&run).await;
     let run = success(scene.validate(&run).await);
     let states = scene.environment.run_states().await.unwrap();
@@ -72,20 +70,11 @@ async fn nobody_is_asked_to_approve_a_run_that_was_stopped() {
     let scene = scene(DEPLOYMENT);
     let run = scene.begin("r1", Mode::Deploy).await;
     let run = success(scene.fetch(&run, FILES).await);
-    let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
-    let states = scene.environment.run_states().await.unwrap();
-    states.change_run(&run.estate, &run.run, stop).await.unwrap();
-    let outcome = Outcome::Waiting;
-    let task_token = Some("token".to_owned());
-    let invocation =
-        ReportInvocation { run: run.clone(), outcome, code: None, task_token, machine: None };
-    let notifiers = async |_state: Run| Vec::<Result<Box<dyn Notifier>, NotifyError>>::new();
-    let response =
-        run_control::report::report(&scene.environment, invocation, None, notifiers).await;
-    let error = response.unwrap_err();
-    assert!(matches!(error, StepError::Cancelled { .. }), "{error}");
-    assert_eq!(scene.state(&run).await.progress.task_token, None);
-    let report = scene.report(&run, Outcome::Cancelled, None).await;
+    let run = scene.sign(&run).await;
+    scene.change(&run, stop).await;
+    assert_ends(&scene.render(&run).await, "cancelled");
+    assert_eq!(scene.state(&run).await.status(), Status::Planned);
+    let report = scene.report(&run, Outcome::Failed, Some("cancelled")).await;
     assert_eq!(report.status, Status::Cancelled);
 }
 

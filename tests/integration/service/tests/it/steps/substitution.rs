@@ -6,17 +6,14 @@ use run_model::reference::{Answer, Mode, RunReference};
 async fn planned(scene: &Scene, name: &str) -> RunReference {
     let files = [FILES, &[("network/script.sh", name)]].concat();
     let run = success(scene.fetch(&scene.begin(name, Mode::Deploy).await, &files).await);
-    match scene.plan(&run).await {
-        Answer::ApprovalRequired { run } => run,
-        other => panic!("{other:?}"),
-    }
+    scene.plan_for_approval(&run).await
 }
 
 #[tokio::test]
 async fn neither_another_bundle_nor_another_plan_file_is_applied() {
     let scene = scene(DEPLOYMENT);
-    let honest = planned(&scene, "r1").await;
-    let other = planned(&scene, "r2").await;
+    let other = planned(&scene, "r1").await;
+    let honest = planned(&scene, "r2").await;
     scene.approve(&honest).await;
     let with_other_files = RunReference { bundle: other.bundle, ..honest };
     let mut with_other_plan = with_other_files.clone();

@@ -40,7 +40,7 @@ async fn a_step_is_retried_if_kms_fails_but_not_if_it_denies() {
         assert!(planned.is_err_and(|error| error.is_retryable()), "{code}");
     }
     kms.put("/", Page::json(json!({"Mac": "bWFj", "KeyId": "alias/plans"}).to_string()));
-    let Answer::ApprovalRequired { run } = scene.plan(&run).await else { panic!("no plan") };
+    let run = scene.sign(&run).await;
     for (status, code) in faults {
         kms.put("/", kms_error(status, code));
         let validated = scene.try_to_validate(&run).await;

@@ -1,10 +1,11 @@
 //! The test runs of `plumb doctor -trial`.
 
-use super::origin::assert_fails;
+use super::origin::{admitted, assert_fails, waiting};
 use super::{DEPLOYMENT, Scene, scene, success};
 use engine_model::environment::identifiers::RunId;
 use engine_model::record_format::key::EstateName;
 use run_model::author::Author;
+use run_model::board::View;
 use run_model::reference::{Answer, EstateReference, Outcome, RunReference};
 use run_model::source::RunSource;
 use run_model::state::NewRun;
@@ -41,11 +42,11 @@ impl Scene {
         });
         origin.options = stage.options();
         let run = states.begin_run(origin).await.unwrap().0.reference();
-        self.plan(&success(self.fetch(&run, &[]).await)).await
+        self.try_to_plan(&success(self.fetch(&run, &[]).await)).await.unwrap()
     }
 
     async fn approved_and_applied(&self, run: &RunReference) {
-        self.render(run).await;
+        waiting(self.render(run).await);
         self.approve(run).await;
         success(self.validate(run).await);
         success(self.apply(run).await);
@@ -70,14 +71,16 @@ impl Scene {
 #[tokio::test]
 async fn removal_deletes_all_of_a_trial_and_nothing_of_an_estate() {
     let scene = scene(&format!("{DEPLOYMENT}{LAX}"));
-    scene.approved_and_applied(&scene.planned("r1").await).await;
-    let before = scene.stored_files();
+    let run = admitted(scene.render(&scene.signed("r1").await).await);
+    scene.report(&success(scene.apply(&run).await), Outcome::Applied, None).await;
+    let mut before = scene.stored_files();
+    let first_board = scene.board().await;
     for stage in [Stage::Create, Stage::LongRunner, Stage::Drift, Stage::Destroy] {
         match (stage, scene.planned_stage(stage).await) {
             (Stage::Drift, Answer::NothingToDo { run }) => {
                 scene.report(&run, Outcome::Planned, None).await;
             }
-            (_, Answer::ApprovalRequired { run }) => scene.approved_and_applied(&run).await,
+            (_, Answer::Success { run }) => scene.approved_and_applied(&run).await,
             other => panic!("{other:?}"),
         }
     }
@@ -87,9 +90,16 @@ async fn removal_deletes_all_of_a_trial_and_nothing_of_an_estate() {
     let stores = TrialStores { runs: scene.runs_store().await, records, artifacts };
     assert_eq!(stores.stored_runs().await.unwrap().len(), 4);
     assert!(stores.remove().await.unwrap() > 0);
-    let after = scene.stored_files();
+    let mut after = scene.stored_files();
     assert_eq!(Vec::from_iter(after.keys()), Vec::from_iter(before.keys()));
+    // The board still lists the trial's estate.
+    for files in [&mut before, &mut after] {
+        files.retain(|path, _| !path.to_string_lossy().contains("~board"));
+    }
     assert!(after == before);
+    let board = scene.board().await;
+    assert_eq!((board.open_runs().count(), board.jobs()), (0, Vec::new()));
+    assert_eq!(View::new(&board).estate(&run.estate), View::new(&first_board).estate(&run.estate));
     assert_eq!(stores.remove().await.unwrap(), 0);
 }
 
@@ -103,7 +113,8 @@ async fn a_signed_and_approved_plan_with_another_configuration_is_not_applied() 
         plan.bundle.files.insert("other.tf".into(), extra.into());
     });
     let changed = changed.await;
-    scene.approve(&changed).await;
+    scene.record_approval(&changed).await;
+    scene.forge_admission(&changed).await;
     assert_fails(&scene.validate(&changed).await, "unauthentic");
     assert_fails(&scene.apply(&changed).await, "unauthentic");
 }

@@ -16,12 +16,15 @@ use run_model::artifact::digest;
 use run_model::run::StoredRun;
 use run_store::approval;
 use run_store::approval::Approval;
+use run_store::states::RunStates;
 use run_store::stores::DeploymentStores;
 use serde_json::{Value, json};
 use state_machine::executions::{ExecutionError, Executions};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use test_environment::Nowhere;
+use test_kit::HookedStore;
 use test_runs::fake_host::FakeHost;
 
 /// A deployment whose repositories have tokens, with a state machine that only delivers replies.
@@ -29,21 +32,24 @@ struct Team {
     scene: Scene,
     host: Arc<FakeHost>,
     inputs: Mutex<Vec<Value>>,
-    woken: Mutex<Vec<String>>,
+    /// The run of each execution that the board has started.
+    resumed: Mutex<BTreeMap<String, String>>,
     comments: AtomicU64,
-    /// The seconds that it takes to wake a run.
+    /// The seconds that it takes to record an approval.
     latency: i64,
 }
 
 #[async_trait]
 impl Executions for Team {
-    async fn start(&self, _name: &str, input: &Value) -> Result<(), ExecutionError> {
+    async fn start(&self, name: &str, input: &Value) -> Result<(), ExecutionError> {
         self.inputs.lock().unwrap().push(input.clone());
+        if input["run"].get("job").is_some_and(Value::is_object) {
+            let run = input["run"]["run"].as_str().unwrap().to_owned();
+            self.resumed.lock().unwrap().insert(name.to_owned(), run);
+        }
         Ok(())
     }
-    async fn succeed(&self, task_token: &str) -> Result<(), ExecutionError> {
-        self.woken.lock().unwrap().push(task_token.to_owned());
-        self.scene.clock.advance(self.latency);
+    async fn succeed(&self, _task_token: &str) -> Result<(), ExecutionError> {
         Ok(())
     }
     async fn fail(&self, _task_token: &str, _error: &str) -> Result<(), ExecutionError> {
@@ -73,7 +79,7 @@ async fn team() -> Team {
         scene,
         host,
         inputs: Mutex::default(),
-        woken: Mutex::default(),
+        resumed: Mutex::default(),
         comments: 0.into(),
         latency: 0,
     }
@@ -97,10 +103,27 @@ impl Team {
         Outbox::open(environment, &served_by(&self.host, environment).await).await.unwrap()
     }
 
+    async fn slow_states(&self) -> RunStates {
+        let Scene { environment, folder, clock, .. } = &self.scene;
+        let project = &environment.project().unwrap();
+        let stores = DeploymentStores { project, root: folder.path(), store_environment: &Nowhere };
+        let latency = self.latency;
+        let slowed = clock.clone();
+        let store = HookedStore::new(stores.runs().await.unwrap()).before(move |call| {
+            if call.method.is_write() && call.target.contains("approval") {
+                slowed.advance(latency);
+            }
+            async { Ok(()) }
+        });
+        RunStates::new(Arc::new(store), clock.clone(), environment.random.clone())
+    }
+
     /// Sends a webhook request. Returns the response, and the comments that were posted in reply.
     async fn send(&self, request: &ApiRequest) -> (ApiResponse, String) {
         let before = self.host.comments().len();
-        let api = Api::open(&self.scene.environment, self, &Vault).await.unwrap();
+        let environment = &self.scene.environment;
+        let api = Api::with_states(environment, self.slow_states().await, self, &Vault);
+        let api = api.await.unwrap();
         let response = api.handle(request).await.unwrap();
         let inputs = std::mem::take(&mut *self.inputs.lock().unwrap());
         for input in inputs {
@@ -201,10 +224,9 @@ async fn approve_approves_the_waiting_runs_that_the_comments_show() {
     let approval = team.approval(network, "network").await.unwrap();
     assert_eq!(approval.principal.as_str(), GRACE);
     assert_eq!(&*approval.plan_digest, DIGEST);
-    assert_eq!(
-        *team.woken.lock().unwrap(),
-        [service, network].map(|run| format!("token-of-{run}"))
-    );
+    let resumed = team.resumed.lock().unwrap();
+    assert_eq!(resumed.len(), 2);
+    assert_eq!(BTreeSet::from_iter(resumed.values()), [service, network].into());
 }
 
 #[tokio::test]

@@ -5,6 +5,7 @@ mod approving;
 mod wrongly_green;
 
 use super::comment;
+use crate::api::board::BoardWriter;
 use crate::api::webhooks::{delivery, gitlab_delivery, pull_request, runs, signature};
 use crate::api::{DIGEST, SECRET, Scene, Vault, reference, scene};
 use crate::as_run;
@@ -19,7 +20,7 @@ use futures::future::join_all;
 use records::{CountingStore, Key, MemoryStore, Method, PutMode};
 use run_api::{Api, ApiRequest};
 use run_control::notify::{DeliveryInvocation, NotifyError, Outbox, Report};
-use run_control::order::Starter;
+use run_control::order::{BoardClient, Starter};
 use run_model::codes::UNTOUCHED;
 use run_model::kind::RunKind;
 use run_model::run::StoredRun;
@@ -159,7 +160,11 @@ impl Fleet {
         let hosts = served_by(&self.host, &self.scene.environment).await;
         let starter =
             Starter { states: &self.states, deployment: &hosts.deployment, executions: self };
-        starter.compare_and_start(&hosts, &serde_json::from_value(input).unwrap()).await.unwrap();
+        let environment = &self.scene.environment;
+        let sender = "start".to_owned();
+        let client = BoardClient::new(environment, &self.states, &hosts.deployment, self, sender);
+        let invocation = serde_json::from_value(input).unwrap();
+        starter.compare_and_start(&client, &hosts, &invocation).await.unwrap();
         let inputs = self.inputs.lock().unwrap();
         inputs.iter().filter_map(|input| input["run"]["run"].as_str()).map(str::to_owned).collect()
     }
@@ -207,7 +212,14 @@ impl Fleet {
     async fn push(&self, digit: &str) -> Vec<StoredRun> {
         let payload = json!({"ref": "refs/heads/main", "after": digit.repeat(40),
             "sender": {"login": "ada"}, "user_username": "ada"});
-        self.deliver(if self.repository == GITHUB { "push" } else { "Push Hook" }, payload).await
+        let event = if self.repository == GITHUB { "push" } else { "Push Hook" };
+        let runs = self.deliver(event, payload).await;
+        self.board().admit(&runs[0]).await;
+        runs
+    }
+
+    fn board(&self) -> BoardWriter<'_> {
+        BoardWriter { environment: &self.scene.environment, states: &self.states }
     }
 
     async fn outbox(&self) -> Outbox {
@@ -240,18 +252,32 @@ impl Fleet {
         status: Status,
         plan: Option<PlanReport>,
     ) -> Vec<NotifyError> {
+        if run.unverified_request().kind() == RunKind::Push {
+            self.board().advance(run, status).await;
+        }
         self.set_status(run, status).await;
+        let outbox = self.outbox().await;
+        let errors = self.notify(&outbox, run, status, plan).await;
+        assert!(outbox.start_executions(self).await.is_none());
+        errors
+    }
+
+    async fn notify(
+        &self,
+        outbox: &Outbox,
+        run: &StoredRun,
+        status: Status,
+        plan: Option<PlanReport>,
+    ) -> Vec<NotifyError> {
         let mut report = Report::from_run(&as_run(run), String::new(), Some(API));
         report.status = status;
         report.plan_digest = Some(DIGEST.to_owned());
         report.code = plan.is_none().then(|| UNTOUCHED.to_owned());
         report.details = Some(Box::new(RunReport { plan, ..RunReport::default() }));
-        let outbox = self.outbox().await;
         let mut errors = Vec::new();
         for notifier in outbox.recipients(&SdkConfig::builder().build(), &as_run(run)).await {
             errors.extend(notifier.unwrap().notify(&report).await.err());
         }
-        assert!(outbox.start_executions(self).await.is_none());
         errors
     }
 
@@ -263,7 +289,6 @@ impl Fleet {
 
     async fn apply(&self, run: &StoredRun) {
         self.report(run, Status::Applied, Some(1)).await;
-        self.order(run, EventKind::Closed).await;
     }
 
     /// Lets time pass, and sends the messages that are due then.
@@ -403,10 +428,12 @@ async fn a_large_commit_gets_its_last_status_even_if_no_execution_can_start() {
     let fleet = fleet(GITHUB, 1).await;
     let run = &fleet.push("a").await[0];
     fleet.enlarge_tally(run).await;
-    fleet.report(run, Status::Applied, Some(1)).await;
+    fleet.report(run, Status::WaitingForApproval, Some(1)).await;
     fleet.wait(32).await;
+    fleet.board().advance(run, Status::Applied).await;
+    fleet.set_status(run, Status::Applied).await;
     let outbox = fleet.outbox().await;
-    assert!(outbox.record_order(&run.reference(), EventKind::Closed).await.unwrap().is_none());
+    assert!(fleet.notify(&outbox, run, Status::Applied, Some(plan("e000", 1))).await.is_empty());
     assert_eq!(fleet.states(), ["pending"]);
     assert!(outbox.start_executions(&Throttled).await.is_some());
     assert_eq!(fleet.states(), ["pending", "success"]);
@@ -474,7 +501,7 @@ async fn a_comment_offers_a_plan_for_approval_only_with_every_line_and_value() {
 async fn news_waits_for_estates_that_are_running_but_only_for_five_minutes() {
     let fleet = fleet(GITHUB, 4).await;
     let [first, slow, downstream, failing] = &*fleet.push("a").await else { panic!() };
-    let upstream = json!({"estate": "e000", "run": first.id, "rollout": "r"});
+    let upstream = json!({"estate": "e000", "run": first.id});
     let hold = |state: &mut StoredRun| {
         state.progress.waiting_for = serde_json::from_value(upstream.clone()).unwrap()
     };
@@ -506,9 +533,12 @@ async fn the_status_is_green_only_after_every_estate_and_every_run_that_follows(
     fleet.wait(0).await;
     assert_eq!(fleet.states(), ["pending", "success", "pending"]);
 
+    // The second estate is unaffected, except that it reads an output of the first.
+    fleet.board().note_read(service, network).await;
     fleet.report(service, Status::NothingToDo, None).await;
-    fleet.order(service, EventKind::Closed).await;
-    fleet.report(network, Status::Applied, Some(1)).await;
+    fleet.board().apply_with_output(network).await;
+    let board = fleet.board().submit(&[]).await;
+    let (_, next) = board.open_runs().next().expect("no run follows");
     let pushed = fleet.states.origin(&service.estate, &service.id).await.unwrap().unwrap();
     let cause = json!({
         "reason": "outputs_changed",
@@ -517,24 +547,24 @@ async fn the_status_is_green_only_after_every_estate_and_every_run_that_follows(
         "rollout": as_run(network).rollout(),
     });
     let mut origin = json!(pushed);
-    origin["run"] = json!("next");
+    origin["run"] = json!(next);
     origin["kind"] = json!(RunKind::FollowUp);
     origin["cause"] = cause;
     let origin = serde_json::from_value(origin).unwrap();
     let (follow_up, _) = fleet.states.begin_run(origin).await.unwrap();
-    fleet.order(network, EventKind::Closed).await;
+    fleet.report(network, Status::Applied, Some(1)).await;
     assert_eq!(fleet.states().len(), 3);
 
     // The function dies while it sends the last status, and is invoked again.
-    fleet.report(&follow_up, Status::Applied, Some(1)).await;
+    fleet.board().advance(&follow_up, Status::Applied).await;
     fleet.host.during("/statuses/", std::future::pending());
-    let mut closing = Box::pin(fleet.order(&follow_up, EventKind::Closed));
-    while (&mut closing).now_or_never().is_none() && fleet.host.has_hook() {
+    let mut reporting = Box::pin(fleet.apply(&follow_up));
+    while (&mut reporting).now_or_never().is_none() && fleet.host.has_hook() {
         tokio::task::yield_now().await;
     }
-    drop(closing);
+    drop(reporting);
     assert_eq!(fleet.states().len(), 3);
-    fleet.order(&follow_up, EventKind::Closed).await;
+    fleet.apply(&follow_up).await;
     assert_eq!(fleet.states()[3..], ["success"]);
 }
 
@@ -543,7 +573,6 @@ async fn a_push_that_affects_no_estate_gets_no_status_and_a_declined_estate_make
     let fleet = fleet(GITLAB, 2).await;
     for run in &fleet.push("a").await {
         fleet.report(run, Status::NothingToDo, None).await;
-        fleet.order(run, EventKind::Closed).await;
     }
     assert_eq!(fleet.writes(), 0);
     let [applied, declined] = &*fleet.push("b").await else { panic!() };

@@ -1,8 +1,12 @@
-//! The scheduled check compares each estate's ledger with the head of its branch.
+//! The scheduled check compares the board with the settings, and with the head of each branch.
 
+use super::repository::sha;
 use super::service::{NAME, Service};
+use run_model::board::View;
 use run_model::hold::HoldReason;
+use run_store::history::branch::Branch;
 use run_store::{approval, keys};
+use serde_json::json;
 
 const PROJECT: &str = "[estates.app]\ndirectory = 'app'\n[estates.db]\ndirectory = 'db'\n";
 const RESOURCE: &str = r#"resource "terraform_data" "a" {}"#;
@@ -13,6 +17,7 @@ fn settings(db: Option<&str>) -> String {
     let db = db.map(|paths| format!("[estates.db]\nrepository = '{NAME}'\npaths = {paths}\n"));
     format!(
         "[repositories.'{NAME}']\nwebhook_secret = 's'\ntoken = 't'\n[approvals]\nrequired = false\n\
+         [principals.grace]\nestates = ['*']\nactions = ['approve']\ngit_logins = ['grace']\n\
          [estates.app]\nrepository = '{NAME}'\npaths = ['app']\n{}",
         db.unwrap_or_default()
     )
@@ -27,12 +32,9 @@ async fn deployed(db: Option<&str>) -> Service {
 }
 
 impl Service {
-    /// Whether a run of `db` waits because no push has caused it.
-    async fn is_db_unconfirmed(&self) -> bool {
-        assert!(self.ledger("db").await.hold().is_empty());
-        self.waiting("db")
-            .await
-            .is_some_and(|run| run.request.hold.iter().eq([&HoldReason::Unconfirmed]))
+    /// Whether a run of `db` waits for this reason alone.
+    async fn is_db_held_by(&self, reason: HoldReason) -> bool {
+        self.waiting("db").await.is_some_and(|run| run.request.hold.iter().eq([&reason]))
     }
 
     async fn assert_check_plans_db_once(&mut self) {
@@ -46,10 +48,13 @@ async fn an_added_estate_is_planned_and_waits_for_a_person() {
     let mut service = deployed(None).await;
     service.configure(&settings(Some("['db']"))).await;
     service.assert_check_plans_db_once().await;
-    assert!(service.is_db_unconfirmed().await);
-    assert_eq!(service.ledger("db").await.applied(), None);
+    assert!(service.is_db_held_by(HoldReason::OpenChange).await);
+    assert_eq!(service.applied_commit("db").await, None);
     service.push(&[("db/main.tf", CHANGED)]).await;
-    assert!(service.ledger("db").await.applied().is_some(), "a push that changes it applies");
+    assert!(service.is_db_held_by(HoldReason::OpenChange).await, "a push does not end the hold");
+    service.approve("db", "grace").await;
+    let head = sha(service.repository.lock().main);
+    assert_eq!(service.applied_commit("db").await, Some(head));
 }
 
 #[tokio::test]
@@ -64,7 +69,7 @@ async fn an_estate_catches_up_on_what_its_earlier_settings_have_missed() {
         assert!(service.check().await.started.is_empty());
         service.configure(&settings(Some(later))).await;
         service.assert_check_plans_db_once().await;
-        assert!(service.is_db_unconfirmed().await, "{later}");
+        assert!(service.is_db_held_by(HoldReason::OpenChange).await, "{later}");
     }
 }
 
@@ -73,11 +78,14 @@ async fn a_branch_that_is_followed_again_applies_nothing_by_itself() {
     let mut service = deployed(Some("['db']")).await;
     service.check().await;
     let both = settings(Some("['db']"));
-    service.configure(&both.replace("paths =", "branch = 'other'\npaths =")).await;
+    let other = json!({"object": {"type": "commit", "sha": sha(service.repository.lock().main)}});
+    service.repository.lock().pages.insert("git/ref/heads/other".to_owned(), other);
+    service.configure(&both.replace("paths = ['db']", "branch = 'other'\npaths = ['db']")).await;
+    service.check().await;
     assert!(service.push(&[("db/main.tf", CHANGED)]).await.started.is_empty());
     service.configure(&both).await;
     service.assert_check_plans_db_once().await;
-    assert!(service.is_db_unconfirmed().await);
+    assert!(service.is_db_held_by(HoldReason::OpenChange).await);
 }
 
 #[tokio::test]
@@ -87,56 +95,62 @@ async fn a_first_run_is_applied_unattended_only_if_its_push_has_changed_the_esta
     for (file, is_used) in [("README.md", false), ("size", true)] {
         let mut service = Service::new(&settings(Some("['db']")), &files).await;
         service.push(&[(file, "large")]).await;
-        assert_eq!(service.ledger("db").await.applied().is_some(), is_used, "{file}");
-        assert_eq!(service.is_db_unconfirmed().await, !is_used, "{file}");
+        assert_eq!(service.applied_commit("db").await.is_some(), is_used, "{file}");
+        assert_eq!(service.is_db_held_by(HoldReason::Unconfirmed).await, !is_used, "{file}");
     }
 }
 
 #[tokio::test]
-async fn a_push_that_no_webhook_could_judge_is_planned_after_an_outage_and_names_its_pusher() {
+async fn a_push_that_no_webhook_could_judge_is_planned_and_names_its_pusher() {
     let mut service = deployed(Some("['db']")).await;
     let reads = r#"resource "terraform_data" "a" { input = try(file("../size"), "") }"#;
     service.deliver_push(&[("db/main.tf", reads)]).await;
     // The first push is not fetched yet, so its estate is not known to read this file.
     service.deliver_push(&[("size", "large")]).await;
     service.configure(&settings(Some("['db']")).replace("= false", "= true")).await;
-    assert_eq!(service.work().await.unwrap().started, ["db"]);
+    assert_eq!(service.work().await.unwrap().planned, ["db"]);
+    let size = sha(service.repository.lock().main);
     service.repository.lock().is_failing = true;
     service.start_check().await;
     service.advance(&[("README.md", "Words")]);
     assert!(service.work().await.unwrap_err().is_retryable());
     service.repository.lock().is_failing = false;
-    service.assert_check_plans_db_once().await;
+    assert!(service.check().await.started.is_empty());
     let states = service.scene.environment.run_states().await.unwrap();
     let run = service.waiting("db").await.unwrap();
-    let included = service.ledger("db").await.contributions(&run.facts());
+    let included = service.contributions(&run).await;
+    assert_eq!(included[1].commit, Some(size));
     assert!(included[1].authors.contains("ada"), "{included:?}");
-    assert!(approval::authors(&states, &run).await.unwrap().logins.contains("ada"));
+    let deployment = service.scene.environment.deployment().await.unwrap();
+    let board = service.scene.board().await;
+    let authors = approval::authors(&states, &deployment, &View::new(&board), &run).await;
+    assert!(authors.unwrap().logins.contains("ada"));
 }
 
 #[tokio::test]
-async fn the_ledger_of_a_quiet_estate_is_written_again_before_the_bucket_would_delete_it() {
+async fn a_quiet_board_is_written_again_before_the_bucket_would_delete_it() {
     let without_webhooks = settings(None).replace("webhook_secret = 's'\n", "");
     for later in [settings(Some("['db']")), settings(None), without_webhooks] {
         let mut service = deployed(Some("['db']")).await;
         service.configure(&later).await;
-        let key = keys::ledger(&"db".to_owned().try_into().unwrap()).unwrap();
+        service.check().await;
+        let key = keys::board().unwrap();
         let store = service.scene.runs_store().await;
-        let ledger = service.ledger("db").await;
-        for (days, is_written) in [(20, false), (20, true), (20, false)] {
+        let board = service.scene.board().await;
+        for (days, is_written) in [(0, false), (1, true), (0, false)] {
             let before = store.get(&key).await.unwrap().unwrap().version;
             service.pass_days(days);
             assert!(service.check().await.started.is_empty());
             assert_eq!(store.get(&key).await.unwrap().unwrap().version != before, is_written);
         }
-        assert_eq!(service.ledger("db").await, ledger);
+        assert_eq!(service.scene.board().await, board);
     }
 }
 
 #[tokio::test]
 async fn a_quiet_estate_keeps_its_position_when_the_log_is_shortened() {
     let mut service = deployed(Some("['db']")).await;
-    let first = service.ledger("db").await.position().unwrap().to_owned();
+    let first = service.applied_commit("db").await.unwrap();
     let names: Vec<String> = (0..290).map(|number| format!("docs/{number}")).collect();
     for round in 0..30 {
         let text = round.to_string();
@@ -145,14 +159,16 @@ async fn a_quiet_estate_keeps_its_position_when_the_log_is_shortened() {
         assert_eq!(work.started.len(), 0, "{work:?}");
         assert_eq!(work.requests.len(), 2, "{work:?}");
     }
-    assert_ne!(service.ledger("db").await.position(), Some(&*first));
+    let states = service.scene.environment.run_states().await.unwrap();
+    let log = states.branch_log(&Branch { repository: NAME.into(), name: "main".into() }).await;
+    assert_eq!(log.unwrap().unwrap().since(&first), None);
     let work = service.push(&[("db/main.tf", CHANGED)]).await;
     assert_eq!(
         work.requests.iter().filter(|request| request.contains("compare")).count(),
         1,
         "{work:?}"
     );
-    assert_eq!(service.ledger("db").await.behind(), 0);
+    assert_eq!(service.shown("db").await.standing.behind, 0);
 }
 
 #[tokio::test]
@@ -164,7 +180,7 @@ async fn a_commit_counts_if_a_later_one_of_its_push_begins_to_use_its_file() {
     let commits = commits.map(|change| service.advance(&[change]).1);
     service.assert_check_plans_db_once().await;
     let run = service.waiting("db").await.unwrap();
-    let included = service.ledger("db").await.contributions(&run.facts());
+    let included = service.contributions(&run).await;
     assert_eq!(
         Vec::from_iter(included.into_iter().filter_map(|contribution| contribution.commit)),
         commits[1..]

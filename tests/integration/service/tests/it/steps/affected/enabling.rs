@@ -5,9 +5,7 @@ use super::repository::{DELETED, sha};
 use super::service::{NAME, Service};
 use engine_model::environment::identifiers::Principal;
 use run_api::ApiRequest;
-use run_model::reference::{Answer, Mode};
 use serde_json::{Value, json};
-use std::collections::VecDeque;
 
 const DEV: &str = "envs/dev/main.tf";
 const LIVE: &str = "envs/live/main.tf";
@@ -30,7 +28,8 @@ impl Variant {
     fn settings(self, estates: &[&str]) -> String {
         let mut text = format!(
             "[repositories.'{NAME}']\nwebhook_secret = 's'\ntoken = 't'\ncombined_status = {}\n\
-             [approvals]\nrequired = false\n[principals.ada]\nestates = ['*']\nactions = ['approver']\n",
+             [approvals]\nrequired = false\n[principals.ada]\nestates = ['*']\nactions = ['approver']\n\
+             [principals.grace]\nestates = ['*']\nactions = ['approve']\ngit_logins = ['grace']\n",
             self.is_combined
         );
         for name in estates {
@@ -65,28 +64,8 @@ impl Story {
         Story { service, variant }
     }
 
-    /// Runs all executions. A run that has to wait goes to the end of the queue.
     async fn settle(&mut self) {
-        let service = &mut self.service;
-        let mut queue = VecDeque::new();
-        for _ in 0..20 {
-            queue.extend(service.take_runs().await);
-            let Some(run) = queue.pop_front() else { return };
-            if run.mode == Mode::Deploy
-                && run.estate.0.as_str() == "live"
-                && let Answer::Success { run: fetched } = service.fetch(&run).await.unwrap()
-            {
-                let order =
-                    service.dispatch(json!({"order": "check", "run": fetched})).await.unwrap();
-                assert_ne!(order["answer"], "failed", "{:?}", self.variant);
-                if order["answer"] == "waiting" {
-                    queue.push_back(run);
-                    continue;
-                }
-            }
-            Box::pin(service.run(run)).await.unwrap();
-        }
-        panic!("the runs do not end: {:?}", self.variant);
+        self.service.work().await.unwrap();
     }
 
     async fn check(&mut self) {
@@ -146,7 +125,7 @@ impl Story {
 
     async fn has_applied_head(&self, estate: &str) -> bool {
         let head = sha(self.service.repository.lock().main);
-        self.service.ledger(estate).await.applied_commit() == Some(&*head)
+        self.service.applied_commit(estate).await == Some(head)
     }
 
     async fn colleagues_work(&mut self, when: &str) {
@@ -168,7 +147,7 @@ impl Story {
         if variant.deployment_first {
             self.deploy(&["dev", "live"]).await;
             self.colleagues_work("deployed").await;
-            assert_eq!(self.service.ledger("dev").await.behind(), 0, "{variant:?}");
+            assert_eq!(self.service.shown("dev").await.standing.behind, 0, "{variant:?}");
             assert!(self.merge(&["dev", "live"], OBJECT).await.contains("1 to add"), "{variant:?}");
         } else {
             let comment = self.merge(&["dev", "live"], OBJECT).await;
@@ -179,8 +158,7 @@ impl Story {
             self.colleagues_work("declared").await;
             self.deploy(&["dev", "live"]).await;
             self.check().await;
-            assert!(self.service.waiting("dev").await.is_some(), "{variant:?}");
-            self.submit("dev").await;
+            self.service.approve("dev", "grace").await;
         }
         assert!(self.has_applied_head("dev").await, "{variant:?}");
     }
@@ -226,7 +204,7 @@ async fn a_request_fails_without_the_estate_and_records_are_never_skipped() {
     let run = story.submit("dev").await;
     assert_eq!(&run["status"], &json!("failed"));
     assert_eq!(&run["code"], &json!("not_enabled"));
-    assert!(story.service.ledger("dev").await.is_not_enabled());
+    assert!(story.service.shown("dev").await.is_not_enabled);
 
     story.merge(&["dev", "live"], OBJECT).await;
     for leftover in [DELETED, "Words"] {
@@ -235,8 +213,8 @@ async fn a_request_fails_without_the_estate_and_records_are_never_skipped() {
     }
     let project = story.variant.project(&["live"]);
     story.push(&[("plumb.toml", &project)]).await;
-    let ledger = story.service.ledger("dev").await;
-    assert!(!ledger.is_not_enabled() && ledger.behind() > 0);
+    let shown = story.service.shown("dev").await;
+    assert!(!shown.is_not_enabled && shown.standing.behind > 0, "{shown:?}");
     assert!(story.passes(&[(LIVE, "")]).await);
     assert!(story.service.comment().contains("Failing, but"));
 }

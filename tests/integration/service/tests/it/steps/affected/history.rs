@@ -46,11 +46,7 @@ async fn rolled_back() -> Service {
     service.deliver("push", push).await;
     service.work().await.unwrap();
     submit(&mut service, json!({"commit": before})).await;
-    let run = service.waiting("e0").await.unwrap().reference();
-    service.scene.approve(&run).await;
-    service.scene.apply(&run).await;
-    service.dispatch(json!({"run": run, "outcome": "applied", "code": null})).await.unwrap();
-    service.dispatch(json!({"order": "follow_up", "run": run})).await.unwrap();
+    service.approve("e0", "grace").await;
     service
 }
 
@@ -83,6 +79,8 @@ async fn a_rolled_back_commit_says_so_until_it_is_applied_again() {
         assert!(service.page_at(page).await.contains(">rolled back<"), "{page}");
     }
     submit(&mut service, json!({"ref": "main"})).await;
+    assert_eq!(service.json_at(&run).await["rolled_back"], true, "a submit does not end a hold");
+    service.approve("e0", "grace").await;
     assert_eq!(service.json_at(&run).await["rolled_back"], Value::Null);
 }
 
@@ -91,10 +89,9 @@ async fn held_and_requested_runs_name_the_rollback() {
     let mut service = rolled_back().await;
     service.push(&[(MAIN, &configuration("third"))]).await;
     let decision = format!("rolled back to commit {}", sha(1));
-    let command = "plumb -estate=e0 submit -remote=https://api.example -apply main";
     let held = address(&newest(&service, "e0").await);
     for text in [service.json_at(&held).await["text"].to_string(), service.page_at(&held).await] {
-        assert!(text.contains(&decision) && text.contains(command), "{text}");
+        assert!(text.contains(&decision) && text.contains("needs an approval"), "{text}");
     }
     let requested = submit(&mut service, json!({"ref": "main"})).await;
     for text in [requested["text"].to_string(), service.page_at(&address(&requested)).await] {
@@ -108,7 +105,7 @@ async fn a_revert_plans_the_applied_commit_and_keeps_the_hold() {
     let run = revert(&mut service).await;
     assert!(run["commit"]["sha"] == sha(1) && run["status"] == "nothing_to_do", "{run}");
     assert_eq!(
-        service.ledger("e0").await.hold(),
+        service.shown("e0").await.hold,
         [HoldReason::RolledBack { to: sha(1) }].into_iter().collect()
     );
     for mut body in [json!({}), json!({"ref": "main", "targets": ["terraform_data.a"]})] {
@@ -125,9 +122,7 @@ async fn a_revert_plans_the_head_if_the_branch_has_no_applied_commit() {
     let run = revert(&mut service).await;
     assert!(run["commit"]["sha"] == head && run["status"] == "waiting_for_approval", "{run}");
 
-    let states = service.scene.environment.run_states().await.unwrap();
-    let estate = "e0".to_owned().try_into().unwrap();
-    states.change_ledger_of(&estate, None, std::mem::take).await.unwrap();
+    service.forget_history().await;
     let run = revert(&mut service).await;
     assert!(run["commit"]["sha"] == head && run["status"] == "waiting_for_approval", "{run}");
 }

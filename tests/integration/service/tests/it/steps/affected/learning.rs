@@ -1,8 +1,8 @@
 //! An estate is unaffected only if its plans have shown that.
 
 use super::service::{NAME, Service};
-use crate::steps::success;
-use run_model::reference::{EstateReference, Outcome};
+use crate::functions::is_last;
+use run_model::reference::EstateReference;
 use run_store::keys;
 use serde_json::json;
 
@@ -146,27 +146,25 @@ async fn every_push_starts_a_run_until_the_newest_run_has_planned() {
     let service = applied(READS_NOTHING, &[]).await;
     service.deliver_push(&[(MAIN, READS_MEMBERS)]).await;
     let run = serde_json::from_value(service.pending()[0]["run"].clone()).unwrap();
-    service.fetch(&run).await.unwrap();
+    service.fetch(run).await;
     let response = service.deliver_push(&[("people/members", "grace")]).await;
     assert_eq!(response["runs"].as_array().unwrap().len(), 1);
 }
 
 #[tokio::test]
-async fn the_plan_of_a_replaced_run_counts_unless_its_files_have_changed_since() {
-    for (pushed, is_known) in [("README.md", true), ("people/members", false)] {
-        let service = applied(READS_NOTHING, &[]).await;
-        let fetch_last = async || {
-            let run = serde_json::from_value(service.pending().pop().unwrap()["run"].take());
-            success(service.fetch(&run.unwrap()).await.unwrap())
-        };
+async fn the_plan_of_an_earlier_run_counts_for_a_later_push_unless_its_files_have_changed_since() {
+    for (pushed, plans) in [("README.md", 0), ("people/members", 1)] {
+        let mut service = applied(READS_NOTHING, &[]).await;
         service.deliver_push(&[(MAIN, READS_MEMBERS)]).await;
-        let replaced = fetch_last().await;
-        service.scene.plan(&replaced).await;
-        service.deliver_push(&[(pushed, "grace")]).await;
-        fetch_last().await;
-        service.scene.report(&replaced, Outcome::Superseded, None).await;
-        let response = service.deliver_push(&[("docs/index.md", "Words")]).await;
-        assert_eq!(response["runs"].as_array().unwrap().is_empty(), is_known, "{pushed}");
+        let earlier = service.take_runs().await.remove(0);
+        let mut state = service.fetch(earlier).await;
+        service.push(&[(pushed, "grace")]).await;
+        while !is_last(&state) {
+            state = service.step(state).await;
+        }
+        assert_eq!(service.work().await.unwrap().planned.len(), plans, "{pushed}");
+        assert_eq!(service.shown("app").await.standing.behind, 0, "{pushed}");
+        assert!(!service.starts("docs/index.md").await, "{pushed}");
     }
 }
 
@@ -206,29 +204,31 @@ async fn the_paths_of_an_earlier_release_are_not_taken_for_complete() {
     }
 }
 
-/// Replaces the estate's ledger and paths by those that release 5fbe3a42 stores, as if it had seen
+/// Replaces the board by the ledger and the paths that release 5fbe3a42 stores, as if it had seen
 /// the head. Then pushes a file that the estate does not use.
 async fn assert_first_push_after_upgrade_is_held(mut service: Service) {
     let estate = EstateReference::try_from("app".to_owned()).unwrap();
-    let before = service.ledger("app").await;
-    let head = before.position().unwrap();
-    let failed = (before.behind() > 0).then_some(head);
+    let before = service.shown("app").await.standing;
+    let board = service.scene.board().await;
+    let branch = board.settings_of(&estate).unwrap().branch.as_ref().unwrap();
+    let head = &*board.head(branch).unwrap().commit;
+    let failed = (before.behind > 0).then_some(head);
+    let applied =
+        before.applied_commit.as_ref().map(|commit| json!({"commit": commit, "run": "a"}));
     let unapplied =
         failed.map(|commit| json!({"run": "r", "source": {"commit": commit}, "authors": ["ada"]}));
     let ledger = json!({
-        "format": 1, "head": head, "planned": head, "applied": before.applied(), "failed": failed,
+        "format": 1, "head": head, "planned": head, "applied": applied, "failed": failed,
         "unapplied": Vec::from_iter(unapplied), "runs": [],
     });
+    service.forget_history().await;
     let store = service.scene.runs_store().await;
-    for entry in store.list("~ledger/").await.unwrap() {
-        store.delete(&entry.key, &entry.version).await.unwrap();
-    }
     let paths = json!({"app": 11, "plumb.toml": 11});
     for (key, body) in [(keys::ledger(&estate), ledger), (keys::used_paths(&estate), paths)] {
         store.put_if_absent(&key.unwrap(), body.to_string().into()).await.unwrap();
     }
     assert_eq!(service.push(&[("README.md", "Words")]).await.planned, ["app"]);
-    assert_eq!(service.ledger("app").await.applied_commit(), before.applied_commit());
+    assert_eq!(service.applied_commit("app").await, before.applied_commit);
     assert!(!service.waiting("app").await.unwrap().request.hold.is_empty());
 }
 

@@ -1,7 +1,11 @@
 //! The cost of a change does not depend on the number of estates that it does not affect.
 
 use super::service::{NAME, SECRET, Service};
+use crate::api::board::plan;
+use crate::steps::jobs::Started;
 use run_api::ApiRequest;
+use run_control::order::BoardClient;
+use run_model::board::{News, PlanResult};
 use run_model::reference::EstateReference;
 use run_store::keys;
 use serde_json::json;
@@ -36,7 +40,7 @@ async fn service(count: usize, is_combined: bool) -> Service {
     let first = configuration("first");
     service.push(&[(MAIN, &first), ("other/main.tf", &first)]).await;
     let key = |number: usize| {
-        keys::ledger(&EstateReference::try_from(format!("other{number}")).unwrap()).unwrap()
+        keys::estate_record(&EstateReference::try_from(format!("other{number}")).unwrap()).unwrap()
     };
     let store = service.scene.runs_store().await;
     let learnt = store.get(&key(1)).await.unwrap().unwrap().body;
@@ -44,10 +48,30 @@ async fn service(count: usize, is_combined: bool) -> Service {
         store.put_if_absent(&key(number), learnt.clone()).await.unwrap();
     }
     service.configure(&settings(count, NAME, &table)).await;
+    service.settle_new_estates().await;
     service
 }
 
 impl Service {
+    /// Tells the board that the first plan of each added estate is empty.
+    async fn settle_new_estates(&self) {
+        let environment = &self.scene.environment;
+        let states = environment.run_states().await.unwrap();
+        let deployment = environment.deployment().await.unwrap();
+        let never_run = Started::default();
+        let client =
+            BoardClient::new(environment, &states, &deployment, &never_run, "test".to_owned());
+        let mut news = Vec::new();
+        for job in client.open().await.unwrap().jobs() {
+            let plan = plan(PlanResult::Empty);
+            news.push(News::Planned { job: job.id, plan, concerns: Vec::new(), continues: true });
+        }
+        let board = client.submit(&news).await.unwrap();
+        let reports = board.jobs().into_iter().map(|job| News::Reported { run: job.id.run });
+        let board = client.submit(&Vec::from_iter(reports)).await.unwrap();
+        assert_eq!(board.open_runs().count(), 0);
+    }
+
     /// The states of the statuses on the pull request's head.
     pub(super) fn statuses(&self) -> Vec<String> {
         let content = self.repository.lock();
@@ -154,6 +178,7 @@ async fn a_plan_comment_leaves_no_outdated_commit_pending() {
 async fn a_push_on_gitlab_starts_only_the_affected_estates() {
     let mut service = service(12, true).await;
     service.configure(&settings(12, "gitlab.com/acme/infra", "")).await;
+    service.check().await;
     let (before, after) = service.advance(&[(MAIN, &configuration("second"))]);
     let event = json!({
         "ref": "refs/heads/main", "before": before, "after": after, "user_username": "ada",

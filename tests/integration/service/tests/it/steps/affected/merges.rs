@@ -2,7 +2,6 @@
 
 use super::repository::sha;
 use super::service::{NAME, Service};
-use crate::steps::on_own_stack;
 use futures::future::try_join_all;
 use run_model::reference::RunReference;
 use serde_json::{Value, json};
@@ -82,7 +81,7 @@ impl Service {
 
     async fn is_applied(&self, run: &RunReference) -> bool {
         let head = sha(self.repository.lock().main);
-        self.ledger(run.estate.0.as_str()).await.applied_commit() == Some(&*head)
+        self.applied_commit(run.estate.0.as_str()).await == Some(head)
     }
 }
 
@@ -96,7 +95,7 @@ async fn requests_of_merge(count: usize, quiet_pushes: usize) -> Vec<String> {
     }
     let runs = service.merge_reviewed("ada").await;
     assert_eq!(runs.len(), count);
-    try_join_all(runs.iter().map(|run| on_own_stack(service.run(run.clone())))).await.unwrap();
+    try_join_all(runs.iter().map(|run| Box::pin(service.run(run.clone())))).await.unwrap();
     for run in &runs {
         assert!(service.is_applied(run).await, "{run:?}");
     }
@@ -125,10 +124,10 @@ async fn each_further_estate_of_a_merge_costs_one_request_however_long_it_was_qu
 async fn a_dismissed_review_approves_no_estate_a_minute_later() {
     let mut service = service(2).await;
     let runs = service.merge_reviewed("ada").await;
-    on_own_stack(service.run(runs[0].clone())).await.unwrap();
+    Box::pin(service.run(runs[0].clone())).await.unwrap();
     service.review("DISMISSED");
     service.clock.advance(59);
-    on_own_stack(service.run(runs[1].clone())).await.unwrap();
+    Box::pin(service.run(runs[1].clone())).await.unwrap();
     assert!(service.is_applied(&runs[0]).await);
     assert!(service.waiting(runs[1].estate.0.as_str()).await.is_some());
 }
@@ -137,7 +136,7 @@ async fn a_dismissed_review_approves_no_estate_a_minute_later() {
 async fn the_author_of_a_rebased_pull_request_cannot_review_it() {
     let mut service = service(1).await;
     let run = service.merge_reviewed("grace").await.remove(0);
-    on_own_stack(service.run(run)).await.unwrap();
+    Box::pin(service.run(run)).await.unwrap();
     assert!(service.waiting("e0").await.is_some());
 }
 
@@ -147,9 +146,9 @@ async fn an_empty_list_of_pull_requests_is_not_final_for_the_next_estate() {
     let runs = service.merge_reviewed("ada").await;
     let pages = std::mem::take(&mut service.repository.lock().pages);
     service.clock.advance(60);
-    on_own_stack(service.run(runs[0].clone())).await.unwrap();
+    Box::pin(service.run(runs[0].clone())).await.unwrap();
     service.repository.lock().pages = pages;
     service.clock.advance(1);
-    on_own_stack(service.run(runs[1].clone())).await.unwrap();
+    Box::pin(service.run(runs[1].clone())).await.unwrap();
     assert!(!service.is_applied(&runs[0]).await && service.is_applied(&runs[1]).await);
 }

@@ -3,7 +3,7 @@
 use super::service::{NAME, OneSecret, Service};
 use engine_model::environment::identifiers::Principal;
 use run_api::{Api, ApiRequest, ApiResponse, parse_query};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 pub(super) fn configuration(input: &str) -> String {
     format!("resource \"terraform_data\" \"a\" {{ input = {input:?} }}\n")
@@ -28,7 +28,7 @@ impl Service {
         let mut settings = format!(
             "[repositories.'{NAME}']\nwebhook_secret = 's'\ntoken = 't'\n\
              [approvals]\nrequired = false\nauthor_may_approve = true\n\
-             [principals.grace]\nestates = ['*']\nactions = ['read', 'plan', 'target']\n\
+             [principals.grace]\nestates = ['*']\nactions = ['read', 'plan', 'target', 'approve']\n\
              [principals.guest]\nestates = ['e0']\nactions = ['read']\n"
         );
         let mut project = String::new();
@@ -48,6 +48,19 @@ impl Service {
     pub(super) async fn response_to(&self, request: &ApiRequest) -> ApiResponse {
         let api = Api::open(&self.scene.environment, self, &OneSecret).await.unwrap();
         api.handle(request).await.unwrap_or_else(|error| error.response(request))
+    }
+
+    /// Approves an estate's waiting run as `principal`, and runs what follows from that.
+    pub(super) async fn approve(&mut self, estate: &str, principal: &str) {
+        let run = self.waiting(estate).await.expect("no run waits for an approval");
+        let digest = &run.progress.plan.as_ref().unwrap().plan_digest;
+        let approval = ApiRequest {
+            body: json!({"estate": estate, "plan_digest": digest}).to_string().into(),
+            principal: Some(Principal::from_stored(principal)),
+            ..request("POST", &format!("/runs/{}/approve", run.id))
+        };
+        self.send(&approval).await;
+        Box::pin(self.work()).await.unwrap();
     }
 
     pub(super) async fn json_at(&self, address: &str) -> Value {

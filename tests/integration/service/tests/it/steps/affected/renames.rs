@@ -1,6 +1,7 @@
-//! A new estate is held only if it takes the place of one that the deployment has run.
+//! A new estate counts as renamed only if it takes the place of one that the deployment has run.
 
 use super::service::{NAME, Service};
+use run_model::hold::HoldReason;
 
 const MAIN: &str = "resource \"terraform_data\" \"a\" {}\n";
 
@@ -19,12 +20,13 @@ fn project(estates: &[&str]) -> String {
 }
 
 #[tokio::test]
-async fn a_name_without_records_holds_no_new_estate() {
+async fn a_new_estate_is_not_taken_for_a_name_without_records() {
     let first = project(&["app", "draft"]);
     let files = [("plumb.toml", &*first), ("qa/main.tf", MAIN)];
     let mut service = Service::new(&settings(&["app"]), &files).await;
     service.push(&[("app/main.tf", MAIN)]).await;
     service.configure(&settings(&["app", "qa"])).await;
     service.push(&[("plumb.toml", &project(&["app", "qa"]))]).await;
-    assert!(service.ledger("qa").await.has_ever_applied());
+    let hold = service.waiting("qa").await.unwrap().request.hold;
+    assert!(hold.iter().eq([&HoldReason::OpenChange]), "{hold:?}");
 }

@@ -2,22 +2,21 @@
 
 use super::repository::{Repository, sha};
 use crate::api::webhooks::{delivery, signature};
-use crate::steps::{Scene, on_own_stack, scene};
+use crate::functions::{Functions, is_last};
+use crate::steps::{Scene, scene};
 use async_trait::async_trait;
-use aws_config::SdkConfig;
-use engine_model::environment::stop::Deadline;
-use jiff::SignedDuration;
-use modules::Reach;
 use project_settings::secrets::{Secret, SecretError, Secrets};
 use run_api::{Api, ApiRequest};
-use run_control::dispatch::Dispatcher;
-use run_control::fetch::module_installation::ModuleNetwork;
+use run_control::jobs::JobAnswer;
+use run_model::board::View;
+use run_model::carried::Contribution;
 use run_model::host_error::RepositoryError;
-use run_model::ledger::Ledger;
-use run_model::reference::{Answer, Invocation, Mode, RunReference};
+use run_model::placement::Placement;
+use run_model::reference::{EstateReference, Outcome, RunReference};
 use run_model::run::Run;
-use run_model::runner::{Compute, Runner};
+use run_model::status::Status;
 use run_step::error::StepError;
+use run_store::standing::ShownEstate;
 use serde_json::{Value, json};
 use state_machine::executions::{ExecutionError, Executions};
 use std::sync::{Arc, Mutex};
@@ -36,9 +35,6 @@ pub(super) struct Service {
     started: Mutex<Vec<(String, Value)>>,
     /// How many of them have been run.
     finished: usize,
-    /// The waiting runs that were superseded and have yet to end. A run's reference is its task
-    /// token.
-    superseded: Mutex<Vec<RunReference>>,
 }
 
 /// What has followed from a webhook.
@@ -52,6 +48,10 @@ pub(super) struct Work {
     pub(super) planned: Vec<String>,
 }
 
+pub(super) fn reference(estate: &str) -> EstateReference {
+    estate.to_owned().try_into().unwrap()
+}
+
 impl Service {
     /// A deployment whose branch has these files, and which has seen nothing yet.
     pub(super) async fn new(settings: &str, files: &[(&str, &str)]) -> Service {
@@ -60,8 +60,7 @@ impl Service {
         scene.environment.clock = clock.clone();
         let repository = Arc::new(Repository::default());
         repository.lock().commit(files);
-        let (started, superseded) = Default::default();
-        let service = Service { scene, repository, clock, started, finished: 0, superseded };
+        let service = Service { scene, repository, clock, started: Mutex::default(), finished: 0 };
         service.configure(settings).await;
         service
     }
@@ -141,16 +140,52 @@ impl Service {
         self.work().await.unwrap()
     }
 
-    pub(super) async fn ledger(&self, estate: &str) -> Ledger {
-        let states = self.scene.environment.run_states().await.unwrap();
-        states.stored_ledger(&estate.to_owned().try_into().unwrap()).await.unwrap().unwrap()
+    /// What pages show of an estate.
+    pub(super) async fn shown(&self, estate: &str) -> ShownEstate {
+        let environment = &self.scene.environment;
+        let states = environment.run_states().await.unwrap();
+        let deployment = environment.deployment().await.unwrap();
+        let board = self.scene.board().await;
+        states.shown_estate(&deployment, &View::new(&board), &reference(estate)).await.unwrap()
     }
 
-    /// The estate's newest run that has not ended.
+    pub(super) async fn applied_commit(&self, estate: &str) -> Option<String> {
+        self.shown(estate).await.standing.applied_commit
+    }
+
+    /// The estate's newest open run, if that waits for an approval.
     pub(super) async fn waiting(&self, estate: &str) -> Option<Run> {
-        let states = self.scene.environment.run_states().await.unwrap();
-        let run = self.ledger(estate).await.runs().last()?.run.clone();
-        Some(states.read_run(&estate.to_owned().try_into().unwrap(), &run).await.unwrap())
+        let environment = &self.scene.environment;
+        let states = environment.run_states().await.unwrap();
+        let board = self.scene.board().await;
+        let view = View::new(&board);
+        let estate = reference(estate);
+        let id = view.estate(&estate)?.runs.pop()?;
+        let mut run = states.read_with_rendering(&estate, id).await.unwrap();
+        let deployment = environment.deployment().await.unwrap();
+        Placement::new(&view, &deployment, &run.request)?.lay_over(&mut run);
+        (run.status() == Status::WaitingForApproval).then_some(run)
+    }
+
+    /// The unapplied commits in the plan of an open run.
+    pub(super) async fn contributions(&self, run: &Run) -> Vec<Contribution> {
+        let environment = &self.scene.environment;
+        let states = environment.run_states().await.unwrap();
+        let deployment = environment.deployment().await.unwrap();
+        let board = self.scene.board().await;
+        let view = View::new(&board);
+        let history = states.history(&deployment, &run.estate).await.unwrap();
+        history.on(&view).contributions(&view.run(&run.estate, &run.id).unwrap())
+    }
+
+    /// Deletes all that the deployment knows about its branches and its estates' commits.
+    pub(super) async fn forget_history(&self) {
+        let store = self.scene.runs_store().await;
+        for prefix in ["~board/", "~ledger/"] {
+            for entry in store.list(prefix).await.unwrap() {
+                store.delete(&entry.key, &entry.version).await.unwrap();
+            }
+        }
     }
 
     pub(super) fn pass_days(&self, days: i64) {
@@ -171,8 +206,10 @@ impl Service {
                 Some(run) => {
                     let run: RunReference = serde_json::from_value(run.clone()).unwrap();
                     let estate = run.estate.0.to_string();
-                    work.started.push(estate.clone());
-                    if on_own_stack(self.run(run)).await? {
+                    if self.is_first_execution(&run) {
+                        work.started.push(estate.clone());
+                    }
+                    if Box::pin(self.run(run)).await? {
                         work.planned.push(estate);
                     }
                 }
@@ -185,6 +222,11 @@ impl Service {
         }
         work.requests = std::mem::take(&mut self.repository.lock().requests);
         Ok(work)
+    }
+
+    fn is_first_execution(&self, run: &RunReference) -> bool {
+        let started = self.started.lock().unwrap();
+        started[..self.finished].iter().all(|(_, input)| input["run"]["run"] != run.run.as_str())
     }
 
     /// Runs the executions that are not runs, and leaves the runs to the caller.
@@ -202,93 +244,55 @@ impl Service {
         runs
     }
 
-    pub(super) async fn fetch(&self, run: &RunReference) -> Result<Answer, StepError> {
-        let network = ModuleNetwork { https: self.repository.clone(), reach: Reach::Networks };
-        let invocation = Invocation { run: run.clone() };
-        on_own_stack(run_control::fetch::fetch(&self.scene.environment, self, &network, invocation))
-            .await
+    /// Takes a run's execution up to its plan.
+    pub(super) async fn fetch(&self, run: RunReference) -> JobAnswer {
+        let hosts = self.hosts().await;
+        let functions = self.functions(&hosts);
+        let fetched = functions.step(functions.begin(run).await.unwrap()).await.unwrap();
+        assert!(matches!(fetched, JobAnswer::Plan { .. }), "{fetched:?}");
+        fetched
     }
 
-    /// Takes a run to its end, or until it waits for an approval. Returns whether its commit was
-    /// found to affect it.
+    /// Performs one state of an execution, and returns the next.
+    pub(super) async fn step(&self, state: JobAnswer) -> JobAnswer {
+        self.functions(&self.hosts().await).step(state).await.unwrap()
+    }
+
+    /// Takes a run's execution to its end. Returns whether it has fetched a commit, and has not
+    /// found that to leave it unaffected.
     pub(super) async fn run(&self, run: RunReference) -> Result<bool, StepError> {
-        let mut answer = self.fetch(&run).await?;
-        let is_affected = !matches!(answer, Answer::NothingToDo { .. });
-        if let Answer::Success { run } = answer.clone() {
-            answer = Box::pin(self.plan_and_apply(run)).await?;
-        }
-        let (outcome, code) = match &answer {
-            Answer::Success { .. } => ("applied", None),
-            Answer::NothingToDo { .. } => ("planned", None),
-            Answer::ApprovalRequired { .. } => ("waiting", None),
-            Answer::Failed { code, .. } => ("failed", Some(code)),
-            other => panic!("{other:?}"),
-        };
-        let run = answer.run();
-        let token = (outcome == "waiting").then(|| json!(run).to_string());
-        let report = json!({"run": run, "outcome": outcome, "code": code, "task_token": token});
-        self.dispatch(report).await?;
-        if run.mode == Mode::Deploy && token.is_none() {
-            self.dispatch(json!({"order": "follow_up", "run": run})).await?;
+        let hosts = self.hosts().await;
+        let functions = self.functions(&hosts);
+        let mut state = functions.begin(run).await?;
+        let mut is_affected = false;
+        while !is_last(&state) {
+            let is_fetch = matches!(state, JobAnswer::Fetch { .. });
+            state = Box::pin(functions.step(state)).await?;
+            is_affected |=
+                is_fetch && !matches!(state, JobAnswer::Ended { outcome: Outcome::Planned, .. });
         }
         Ok(is_affected)
     }
 
-    async fn plan_and_apply(&self, run: RunReference) -> Result<Answer, StepError> {
-        let environment = &self.scene.environment;
-        let response = if run.mode == Mode::Plan {
-            let now = environment.clock.now();
-            let deadline = Deadline::at(now + SignedDuration::from_mins(15));
-            let runner = Runner::new(Compute::Lambda, now, deadline);
-            let invocation = Invocation { run: run.clone() };
-            json!(run_worker::preview::preview_on(environment, invocation, &runner).await?)
-        } else {
-            self.dispatch(json!({"order": "check", "run": run})).await?;
-            let superseded = std::mem::take(&mut *self.superseded.lock().unwrap());
-            for run in superseded {
-                self.dispatch(json!({"run": run, "outcome": "superseded", "code": null})).await?;
-            }
-            match self.scene.plan(&run).await {
-                answer @ (Answer::Success { .. } | Answer::ApprovalRequired { .. }) => {
-                    json!(answer)
-                }
-                answer => return Ok(answer),
-            }
-        };
-        let rendered = if environment.deployment().await?.approvals(&run.estate.0).by_review {
-            let mut answer = self.dispatch(json!({"render": run, "response": response})).await?;
-            answer.as_object_mut().unwrap().remove("wait_seconds");
-            answer.as_object_mut().unwrap().remove("apply_at_once");
-            serde_json::from_value(answer).unwrap()
-        } else {
-            self.scene.render_response(&run, response).await
-        };
-        Ok(match rendered {
-            Answer::Success { run } => self.scene.try_to_apply(&run).await?,
-            answer => answer,
-        })
+    /// Invokes the `report` function.
+    pub(super) async fn dispatch(&self, payload: Value) -> Result<Value, StepError> {
+        self.functions(&self.hosts().await).report(payload).await
     }
 
-    /// Invokes the `report` function.
-    pub(super) async fn dispatch(&self, mut payload: Value) -> Result<Value, StepError> {
-        if payload.get("render").is_none() {
-            payload["machine"] = json!("machine");
-        }
+    async fn hosts(&self) -> RepositoryHosts {
         let environment = &self.scene.environment;
-        let sdk = &SdkConfig::builder().build();
-        let hosts = &RepositoryHosts {
+        RepositoryHosts {
             app_tokens: Default::default(),
-            deployment: environment.deployment().await?,
+            deployment: environment.deployment().await.unwrap(),
             secrets: Arc::new(OneSecret),
             https: self.repository.clone(),
             clock: environment.clock.clone(),
-        };
-        let dispatcher =
-            Dispatcher { environment, hosts, repositories: self, executions: self, sdk, api: None };
-        let request = serde_json::from_value(payload).unwrap();
-        let (response, failures) = on_own_stack(dispatcher.handle(request)).await?;
-        assert!(failures.is_empty(), "{failures:?}");
-        Ok(json!(response))
+        }
+    }
+
+    fn functions<'a>(&'a self, hosts: &'a RepositoryHosts) -> Functions<'a> {
+        let environment = &self.scene.environment;
+        Functions { environment, hosts, repositories: self, executions: self }
     }
 }
 
@@ -314,8 +318,7 @@ impl Executions for Service {
         Ok(())
     }
 
-    async fn fail(&self, token: &str, _: &str) -> Result<(), ExecutionError> {
-        self.superseded.lock().unwrap().push(serde_json::from_str(token).unwrap());
+    async fn fail(&self, _: &str, _: &str) -> Result<(), ExecutionError> {
         Ok(())
     }
 }

@@ -27,7 +27,7 @@ async fn deployed(paths: &str, extra_settings: &str) -> Service {
     ];
     let mut service = Service::new(&settings, &files).await;
     service.push(&[("app/main.tf", &format!("{MAIN}{extra_settings}"))]).await;
-    assert!(service.ledger("live").await.applied().is_some());
+    assert!(service.applied_commit("live").await.is_some());
     service
 }
 
@@ -70,10 +70,10 @@ async fn only_the_estate_s_effective_settings_count() {
 #[tokio::test]
 async fn adding_an_environment_to_a_shared_directory_applies_no_other() {
     let mut service = deployed("['app']", "").await;
-    let before = service.ledger("live").await;
+    let before = service.shown("live").await.standing;
     let project = ["live", "test", "new"].map(table).concat();
     service.push(&[("plumb.toml", &project), ("app/new.tfvars", "size = 1")]).await;
-    assert_eq!(service.ledger("live").await.applied(), before.applied());
+    assert_eq!(service.shown("live").await.standing.applied_run, before.applied_run);
 }
 
 #[tokio::test]
@@ -92,6 +92,6 @@ async fn a_linked_estate_is_affected_by_a_variable_file_that_it_shares() {
     ];
     let mut service = Service::new(&settings, &files).await;
     service.push(&[("stacks/web/main.tf", MAIN)]).await;
-    assert!(service.ledger("live").await.applied().is_some());
+    assert!(service.applied_commit("live").await.is_some());
     assert_eq!(service.push(&[("stacks/common.tfvars", "size = 2")]).await.planned, ["live"]);
 }

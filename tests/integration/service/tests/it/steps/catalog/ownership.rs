@@ -9,7 +9,7 @@ use engine_model::plan::Plan;
 use run_control::notify::{Report, comment};
 use run_store::catalog::ObjectIdentity;
 
-use run_model::reference::{Outcome, RunReference};
+use run_model::reference::RunReference;
 use serde_json::json;
 use std::sync::Arc;
 use values::schema::Attribute;
@@ -64,7 +64,7 @@ impl Estates {
         let run =
             self.scene.with_changed_plan(&run, &key, |saved| add_arn(&mut saved.plan, arn)).await;
         self.scene.render(&run).await;
-        self.scene.report(&run, Outcome::Waiting, None).await
+        self.scene.current_report(&run).await
     }
 }
 

@@ -1,19 +1,17 @@
 //! The fixture for tests of drift findings: one applied estate, with its drift checks and API
 //! requests.
 
+use crate::steps::jobs::AnySecret;
 use crate::steps::{DEPLOYMENT, PLUMB, Scene, scene, success};
-use async_trait::async_trait;
 use engine_model::environment::identifiers::{Principal, RunId};
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
 use engine_model::saved_plan::SavedPlan;
-use project_settings::secrets::{Secret, SecretError, Secrets};
 use run_api::{Api, ApiRequest, ApiResponse};
+use run_control::jobs::JobAnswer;
 use run_control::notify::Report;
-use run_control::order::{Coordinator, OrderAction, OrderInvocation};
 use run_model::reference::{Answer, Mode, Outcome, RunReference};
 use run_store::artifact::put_by_digest;
 use serde_json::{Value, json};
-use state_machine::executions::{ExecutionError, Executions};
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use test_environment::SetClock;
@@ -26,41 +24,11 @@ actions = ["read", "plan", "approve", "target", "refresh", "acknowledge"]
 git_logins = ["grace"]
 "#;
 
-/// A fake state machine. Like Step Functions, it starts one execution for each name.
-#[derive(Default)]
-struct Machine {
-    names: Mutex<BTreeSet<String>>,
-    started: Mutex<Vec<RunReference>>,
-}
-
-#[async_trait]
-impl Executions for Machine {
-    async fn start(&self, name: &str, input: &Value) -> Result<(), ExecutionError> {
-        if self.names.lock().unwrap().insert(name.to_owned()) {
-            let run = serde_json::from_value(input["run"].clone()).unwrap();
-            self.started.lock().unwrap().push(run);
-        }
-        Ok(())
-    }
-    async fn succeed(&self, _token: &str) -> Result<(), ExecutionError> {
-        Ok(())
-    }
-    async fn fail(&self, token: &str, error: &str) -> Result<(), ExecutionError> {
-        panic!("{token} was ended with {error}");
-    }
-}
-
-#[async_trait]
-impl Secrets for Machine {
-    async fn read(&self, name: &str) -> Result<Secret, SecretError> {
-        panic!("{name} was read");
-    }
-}
-
 pub(super) struct Estate {
     pub(super) scene: Scene,
     pub(super) clock: Arc<SetClock>,
-    machine: Machine,
+    /// The runs that the test has begun, or has seen start.
+    known: Mutex<BTreeSet<RunId>>,
 }
 
 pub(super) fn changed(name: &str) -> Finding {
@@ -99,11 +67,10 @@ impl Estate {
         let mut scene = scene("");
         let clock = Arc::new(SetClock::at(1_000_000));
         scene.environment.clock = clock.clone();
-        let estate = Estate { scene, clock, machine: Machine::default() };
+        let estate = Estate { scene, clock, known: Mutex::default() };
         estate.configure(settings).await;
         let run = estate.plan(&estate.begin(Mode::Deploy).await, main, |_| {}).await;
-        estate.scene.approve(&run).await;
-        estate.apply(&run).await;
+        estate.approve_and_apply(&run).await;
         estate
     }
 
@@ -115,10 +82,12 @@ impl Estate {
 
     pub(super) async fn begin(&self, mode: Mode) -> RunReference {
         self.clock.advance(1);
-        self.scene.begin(RunId::new(&*self.scene.environment.random).as_str(), mode).await
+        let run = RunId::new(&*self.scene.environment.random);
+        self.known.lock().unwrap().insert(run.clone());
+        self.scene.begin(run.as_str(), mode).await
     }
 
-    /// Fetches and plans a run, and signs the plan after `change`.
+    /// Fetches and plans a run, and signs the plan after `change`. It is not rendered yet.
     pub(super) async fn plan(
         &self,
         run: &RunReference,
@@ -133,7 +102,15 @@ impl Estate {
 
     pub(super) async fn try_to_plan(&self, run: &RunReference, main: &str) -> Answer {
         let files = [("plumb.toml", PLUMB), ("network/main.tf", main)];
-        self.scene.plan(&success(self.scene.fetch(run, &files).await)).await
+        self.scene.try_to_plan(&success(self.scene.fetch(run, &files).await)).await.unwrap()
+    }
+
+    /// Renders a plan, approves it if it waits, and applies it.
+    pub(super) async fn approve_and_apply(&self, run: &RunReference) {
+        if let JobAnswer::AwaitsApproval { run } = self.scene.render(run).await {
+            self.scene.approve(&run).await;
+        }
+        self.apply(run).await;
     }
 
     pub(super) async fn apply(&self, run: &RunReference) -> Report {
@@ -166,28 +143,24 @@ impl Estate {
         let check = put_by_digest(&*stores.artifacts, "notes", check.into()).await.unwrap();
         self.scene.change(&run, |state| state.progress.findings = Some(check.clone())).await;
         for _ in 0..2 {
-            self.scene.report(&run, outcome, None).await;
+            self.scene.end_job(&run, outcome, None).await;
         }
-        self.follow_up(&run).await
+        self.started()
     }
 
-    /// Runs the step that starts a run's successors twice, and returns the run that it started. It
-    /// must start at most one.
+    /// Repeats the report of a run that has ended, and returns the run that follows from it. There
+    /// must be at most one.
     pub(super) async fn follow_up(&self, run: &RunReference) -> Option<RunReference> {
-        let coordinator = Coordinator::open(&self.scene.environment, &self.machine).await.unwrap();
-        for _ in 0..2 {
-            let order = OrderAction::FollowUp;
-            let run = run.clone();
-            let machine = String::new();
-            let invocation = OrderInvocation { order, run, machine, task_token: None };
-            coordinator.handle(invocation).await.unwrap();
-        }
+        assert!(self.scene.state(run).await.status().is_final());
+        self.scene.end_job(run, Outcome::Applied, None).await;
         self.started()
     }
 
     /// The one run that was started since the last call, if there is one.
     pub(super) fn started(&self) -> Option<RunReference> {
-        let mut started = std::mem::take(&mut *self.machine.started.lock().unwrap());
+        let mut known = self.known.lock().unwrap();
+        let mut started = self.scene.started.runs();
+        started.retain(|run| known.insert(run.run.clone()));
         assert!(started.len() <= 1, "{started:?}");
         started.pop()
     }
@@ -210,7 +183,8 @@ impl Estate {
             principal: Some(Principal::from_stored("grace")),
             ..ApiRequest::default()
         };
-        let api = Api::open(&self.scene.environment, &self.machine, &self.machine).await.unwrap();
+        let api =
+            Api::open(&self.scene.environment, &self.scene.started, &AnySecret).await.unwrap();
         api.handle(&request).await.unwrap()
     }
 

@@ -1,6 +1,8 @@
 //! Repairs by people, the checks that confirm them, and waiting runs that drift has overtaken.
 
 use super::estate::{Estate, add_drift, changed};
+use crate::steps::origin::waiting;
+use run_control::jobs::JobAnswer;
 use run_model::reference::{Answer, Mode, Outcome, RunReference};
 use serde_json::{Value, json};
 use views::findings::{ConfigurationEdit, Finding, FindingKind, classify};
@@ -45,7 +47,10 @@ impl Estate {
     }
 
     async fn finds_nothing_to_do(&self, run: &RunReference) {
-        assert!(matches!(self.try_to_plan(run, MAIN).await, Answer::NothingToDo { .. }));
+        let answer = self.try_to_plan(run, MAIN).await;
+        assert!(matches!(answer, Answer::NothingToDo { .. }), "{answer:?}");
+        let next = self.scene.planned(answer.run(), &answer).await;
+        assert!(matches!(next, JobAnswer::Ended { outcome: Outcome::Planned, .. }), "{next:?}");
         self.scene.report(run, Outcome::Planned, None).await;
     }
 }
@@ -65,10 +70,24 @@ async fn the_buttons_start_targeted_runs_and_a_check_confirms_what_they_touched(
     assert_eq!(estate.confirmed(&accept).await, Some(json!(["terraform_data.written"])));
 
     let revert = estate.plan(&revert, &branch().replace("one", "two"), |_| {}).await;
-    estate.scene.approve(&revert).await;
-    estate.apply(&revert).await;
+    estate.approve_and_apply(&revert).await;
     let touched = json!(["terraform_data.read", "terraform_data.written"]);
     assert_eq!(estate.confirmed(&revert).await, Some(touched));
+}
+
+#[tokio::test]
+async fn a_stale_targeted_run_is_planned_again_and_needs_a_new_approval() {
+    let estate = Estate::applied("", MAIN).await;
+    estate.finds(&[changed("written")]).await;
+    let run = estate.plan(&estate.press("Revert").await, &branch(), |_| {}).await;
+    estate.scene.approve(&waiting(estate.scene.render(&run).await)).await;
+    estate.scene.report(&run, Outcome::Rejected, Some("stale")).await;
+
+    let again = estate.plan(&estate.follow_up(&run).await.unwrap(), &branch(), |_| {}).await;
+    waiting(estate.scene.render(&again).await);
+    let shown = estate.shown(&again).await;
+    assert_eq!(shown["cause"]["reason"], "stale");
+    assert_eq!(shown["options"], json!({"targets": ["terraform_data.written"]}));
 }
 
 #[tokio::test]
@@ -86,7 +105,7 @@ async fn a_successful_run_is_followed_by_a_check_only_if_findings_are_open() {
         assert_eq!(estate.confirmed(&push).await, targets);
     }
     let declined = estate.plan(&estate.begin(Mode::Deploy).await, &branch(), |_| {}).await;
-    estate.scene.report(&declined, Outcome::Declined, None).await;
+    estate.scene.decline(&waiting(estate.scene.render(&declined).await)).await;
     assert_eq!(estate.confirmed(&declined).await, None);
 }
 
@@ -100,7 +119,7 @@ async fn a_waiting_run_is_flagged_if_what_it_reads_or_writes_has_drifted_since()
         seen = classify(plan);
     };
     let run = estate.plan(&estate.begin(Mode::Deploy).await, &branch(), reverting).await;
-    estate.scene.report(&run, Outcome::Waiting, None).await;
+    waiting(estate.scene.render(&run).await);
     let deleted = Finding::new(FindingKind::Deleted, "terraform_data.read", None, 0);
     let pending = Finding { kind: FindingKind::Pending, ..changed("written") };
     for (findings, flagged) in [

@@ -1,10 +1,11 @@
 //! Automatic reverts: which findings start one, and which plans need no approval.
 
 use super::estate::{Estate, add_drift, changed};
-use crate::steps::success;
+use crate::steps::origin::{admitted, waiting};
 use engine_model::plan::actions::{ActionInvocation, Cause};
 use engine_model::plan::changes::Action;
 use engine_model::saved_plan::SavedPlan;
+use run_control::jobs::JobAnswer;
 use run_model::author::Author;
 use run_model::reference::{Answer, Mode, Outcome, RunReference};
 use run_model::run::StoredRun;
@@ -35,10 +36,9 @@ impl Estate {
     /// Renders a run twice, and expects it to wait. Returns its text.
     async fn refusal(&self, run: &RunReference) -> String {
         for _ in 0..2 {
-            let answer = self.scene.render(run).await;
-            assert!(matches!(answer, Answer::ApprovalRequired { .. }), "{answer:?}");
+            waiting(self.scene.render(run).await);
         }
-        let text = self.scene.report(run, Outcome::Waiting, None).await.text;
+        let text = self.scene.current_report(run).await.text;
         let answer = self.scene.apply(run).await;
         assert!(matches!(answer, Answer::Failed { .. }), "{answer:?}");
         text
@@ -49,16 +49,16 @@ impl Estate {
 async fn a_plan_that_only_restores_recorded_values_is_applied_without_a_person() {
     let estate = Estate::applied(ENABLED, REAL).await;
     let push = estate.plan(&estate.begin(Mode::Deploy).await, &branch(), |_| {}).await;
-    estate.scene.report(&push, Outcome::Waiting, None).await;
+    waiting(estate.scene.render(&push).await);
 
     let revert = estate.finds(&[changed("a")]).await.unwrap();
     assert!(estate.finds(&[changed("a")]).await.is_none(), "the finding is not new any more");
     let finding = &estate.get("/estates/network/drift").await["findings"][0];
     assert_eq!(finding["automatic_revert"], json!({"status": "started", "run": revert.run}));
     let revert = estate.plan(&revert, &branch(), drifted).await;
-    for _ in 0..2 {
-        success(estate.scene.render(&revert).await);
-    }
+    admitted(estate.scene.render(&revert).await);
+    // After a crash, the repeated step no longer knows that the plan is new.
+    assert!(matches!(estate.scene.render(&revert).await, JobAnswer::Validate { .. }));
     let report = estate.apply(&revert).await;
     assert_eq!(report.code, None);
     for says in ["Started automatically", "Approved automatically", "1 changed"] {
@@ -78,9 +78,12 @@ async fn a_plan_that_only_restores_recorded_values_is_applied_without_a_person()
     );
 
     assert_eq!(estate.follow_up(&revert).await.unwrap().mode, Mode::Drift);
-    let push = estate.scene.state(&push).await;
-    assert_eq!(push.status(), Status::WaitingForApproval);
-    assert_eq!(push.superseded_by(), None);
+    // The revert has made the waiting plan stale, so that run plans again.
+    assert_eq!(estate.scene.state(&push).await.superseded_by(), None);
+    let JobAnswer::Plan { run } = estate.scene.resume(&push).await else { panic!("it has ended") };
+    estate.scene.plan(&run).await;
+    let report = estate.scene.report(&run, Outcome::Planned, None).await;
+    assert_eq!(report.status, Status::NothingToDo);
 }
 
 #[tokio::test]
@@ -255,16 +258,14 @@ async fn a_revert_that_another_apply_overtook_is_planned_and_judged_again() {
     let estate = Estate::applied(ENABLED, REAL).await;
     let revert = estate.finds(&[changed("a")]).await.unwrap();
     let revert = estate.plan(&revert, &branch(), drifted).await;
-    success(estate.scene.render(&revert).await);
     let push =
         estate.plan(&estate.begin(Mode::Deploy).await, &REAL.replace("real", "new"), |_| {}).await;
-    estate.scene.approve(&push).await;
-    estate.apply(&push).await;
+    estate.approve_and_apply(&push).await;
 
-    let Answer::Rejected { code, .. } = estate.scene.apply(&revert).await else { panic!() };
-    estate.scene.report(&revert, Outcome::Rejected, Some(&code)).await;
-    let again = estate.follow_up(&revert).await.unwrap();
-    let text = estate.refusal(&estate.plan(&again, &branch(), |_| {}).await).await;
+    let answer = estate.scene.render(&revert).await;
+    let JobAnswer::Plan { run } = answer else { panic!("{answer:?}") };
+    let text = estate.refusal(&estate.scene.sign(&run).await).await;
+    assert!(!text.contains("Approved automatically"), "{text}");
     assert!(text.contains("updates terraform_data.a, which has not drifted"), "{text}");
 }
 
@@ -305,7 +306,7 @@ async fn a_value_that_is_back_before_the_confirming_check_is_a_new_finding() {
     estate.plan(&estate.begin(Mode::Deploy).await, &branch(), classified).await;
     estate.configure(ENABLED).await;
     let revert = estate.plan(&estate.finds(&found).await.unwrap(), &branch(), drifted).await;
-    success(estate.scene.render(&revert).await);
+    admitted(estate.scene.render(&revert).await);
     assert!(estate.finds(&found).await.is_none(), "it has not been reverted yet");
     estate.apply(&revert).await;
     estate.follow_up(&revert).await.unwrap();
@@ -331,9 +332,15 @@ async fn a_stale_revert_passes_its_trigger_to_the_run_that_plans_it_again() {
     let estate = Estate::applied(ENABLED, REAL).await;
     let revert =
         estate.plan(&estate.finds(&[changed("a")]).await.unwrap(), &branch(), drifted).await;
+    admitted(estate.scene.render(&revert).await);
     estate.scene.report(&revert, Outcome::Rejected, Some("stale")).await;
-    let shown = estate.shown(&estate.follow_up(&revert).await.unwrap()).await;
+    let again = estate.follow_up(&revert).await.unwrap();
+    let shown = estate.shown(&again).await;
     assert_eq!([&shown["cause"]["reason"], &shown["trigger"]], ["stale", "auto_revert"]);
+
+    admitted(estate.scene.render(&estate.plan(&again, &branch(), drifted).await).await);
+    estate.scene.report(&again, Outcome::Rejected, Some("stale")).await;
+    assert_eq!(estate.follow_up(&again).await, None, "it is repeated only once");
 }
 
 #[tokio::test]

@@ -1,6 +1,7 @@
 //! The changes of a commit whose run is in flight are not drift.
 
 use super::estate::{Estate, changed};
+use crate::steps::origin::waiting;
 use run_model::reference::{Mode, Outcome, RunReference};
 use views::findings::{Finding, FindingKind};
 
@@ -14,8 +15,7 @@ impl Estate {
     async fn waiting_run(&self) -> RunReference {
         let run = self.begin(Mode::Deploy).await;
         let run = self.plan(&run, &MAIN.replace("one", "two"), |_| {}).await;
-        self.scene.report(&run, Outcome::Waiting, None).await;
-        run
+        waiting(self.scene.render(&run).await)
     }
 
     /// The names of the resources that have findings.
@@ -39,7 +39,7 @@ async fn a_change_becomes_a_finding_only_if_its_run_ends_without_applying_it() {
     estate.finds(&findings).await;
     assert_eq!(estate.drifted().await, ["port", "earlier"]);
 
-    estate.scene.report(&run, Outcome::Declined, None).await;
+    estate.scene.decline(&run).await;
     estate.finds(&findings).await;
     assert_eq!(estate.drifted().await, ["port", "a", "earlier"]);
 }

@@ -5,11 +5,10 @@ use super::files::{InputLocation, Layout};
 use super::git::{Commit, GUARDED, OPEN, REVIEWED};
 use super::holds::scenario;
 use super::host::Downtime;
-use super::machine::{Next, Stage};
+use super::machine::Stage;
 use super::people::Method;
 use super::rollouts::{self, TWO_STAGES};
 use super::{APPROVER, HostKind, MERGER, PLANNER, STACK, Setup, Stages, Team, process};
-use run_model::reference::Outcome;
 use run_model::status::Status;
 use serde_json::json;
 
@@ -43,19 +42,19 @@ fn after_a_failure_of_the_host_the_next_check_plans_the_head() {
             let before = team.head();
             let push = team.push("ada", "ada", team.changing(&[OPEN], input));
             team.deliver(push);
-            let run = team.machine.at(&Stage::Fetch).pop().unwrap();
+            let run = team.machine.at(&Stage::Begin).pop().unwrap();
             match input {
                 3 => team.host.lock().downtime = Some(Downtime::ServerError),
                 4 => team.host.lock().lagging_head = Some(before),
                 _ => {
-                    // The run is already in the ledger when the host fails.
-                    team.host.lock().failing = Some("tarball");
-                    team.step();
-                    team.host.lock().failing = None;
+                    // The run is already on the board when the host fails.
+                    while !team.machine.is_at(&run, &Stage::Fetch) {
+                        assert!(team.step());
+                    }
                     team.host.lock().downtime = Some(Downtime::RateLimit);
                 }
             }
-            while team.machine.at(&Stage::FollowUp) != [run.clone()] {
+            while !team.machine.is_at(&run, &Stage::Reported) {
                 assert!(team.step());
             }
             assert_ne!(team.inputs(OPEN)[0], input);
@@ -87,7 +86,8 @@ fn a_change_of_a_file_that_no_plan_has_read_yet_is_applied_despite_an_outage() {
         for push in pushes {
             team.deliver(push);
         }
-        while team.machine.at(&Stage::FollowUp).is_empty() {
+        let reported = team.machine.at(&Stage::Reported).len();
+        while team.machine.at(&Stage::Reported).len() == reported {
             assert!(team.step());
         }
         team.host.lock().downtime = Some(Downtime::ServerError);
@@ -108,15 +108,11 @@ fn no_check_repeats_a_push_that_was_cancelled_before_it_was_fetched() {
     scenario(|team| {
         let push = team.push("ada", "ada", team.changing(&[OPEN], 3));
         team.deliver(push);
-        let run = team.machine.at(&Stage::Fetch).pop().unwrap();
+        let run = team.machine.at(&Stage::Begin).pop().unwrap();
         let path = format!("/runs/{}/cancel", run.run);
         let body = json!({"estate": run.estate});
         team.post(PLANNER, &path, &body).unwrap().unwrap();
         team.oracle.allow_hold(OPEN);
-        team.machine.set(
-            run.run.as_str(),
-            Next::Run(Box::new(run.clone()), Stage::Report(Outcome::Cancelled, None)),
-        );
         team.work();
         let before = team.get("/runs", OPEN);
         team.schedule();
@@ -181,7 +177,7 @@ fn a_run_for_changed_outputs_does_not_replace_a_person_s_run_of_its_commit() {
         assert!(team.reject(&team.only_waiting(), APPROVER));
         team.change("ada", &[GUARDED], 4);
         assert!(team.approve(&team.only_waiting(), APPROVER));
-        // The run for the changed output starts, and is fetched after the person's run.
+        // The run for the changed output starts, and is still to be fetched.
         let upstream = team.next_apply(GUARDED).unwrap();
         while team.machine.at(&Stage::Fetch).is_empty() {
             assert!(team.step(), "{upstream:?} has started nothing");
@@ -210,7 +206,7 @@ fn applying_a_commit_ends_the_older_waiting_runs_and_releases_the_next_stage() {
             }
             team.submit(PLANNER, GUARDED, json!({"ref": "main"}));
             team.work();
-            let newer = team.waiting().into_iter().find(|run| run.run != older.run).unwrap();
+            let newer = team.only_waiting();
             assert!(team.approve(&newer, APPROVER));
             team.work();
             assert_eq!(team.state(&older).status(), Status::Superseded);
@@ -220,12 +216,12 @@ fn applying_a_commit_ends_the_older_waiting_runs_and_releases_the_next_stage() {
 }
 
 #[test]
-fn an_unrelated_push_that_replaces_a_run_before_it_has_planned_makes_no_one_an_author() {
+fn an_unrelated_push_before_a_run_has_planned_makes_no_one_an_author() {
     rollouts::scenario(Stages::default(), |team| {
         let push = team.push("ada", "ada", team.changing(&[GUARDED], 3));
         team.deliver(push);
         team.step();
-        team.slow = Some(team.machine.at(&Stage::Check).pop().unwrap().run.to_string());
+        team.slow = Some(team.machine.at(&Stage::Fetch).pop().unwrap().run.to_string());
         team.change("bob", &[OPEN], 3);
         team.slow = None;
         team.work();

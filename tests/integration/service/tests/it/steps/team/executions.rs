@@ -12,9 +12,10 @@ use jiff::{SignedDuration, Timestamp};
 use modules::Reach;
 use run_control::dispatch::{Dispatcher, Response};
 use run_control::fetch::module_installation::ModuleNetwork;
+use run_control::jobs::JobAnswer;
 use run_control::notify::Delivery;
 use run_control::order::OrderAnswer;
-use run_control::render::RenderInvocation;
+use run_model::codes::UNAVAILABLE;
 use run_model::reference::{Answer, Invocation, Mode, Outcome, RunReference};
 use run_model::runner::{Compute, Runner, StepAnswer};
 use run_step::error::StepError;
@@ -24,8 +25,6 @@ use vcs::host::RepositoryHosts;
 
 /// The client repeats a read three times, so an outage of this many requests reaches its caller.
 const LONG_OUTAGE: usize = 4;
-/// The error of a function whose transient failure has outlasted its retries.
-const UNAVAILABLE: &str = "Unavailable";
 
 /// Why a function has not responded.
 pub(super) enum Failure {
@@ -39,23 +38,50 @@ pub(super) enum Failure {
 fn after_catch(next: Next) -> Next {
     let Next::Run(run, stage) = next else { return Next::Nothing };
     match stage {
-        Stage::PlanEarly | Stage::RenderEarly(_) => Next::Run(run, Stage::Wait),
-        Stage::Report(outcome, _) if outcome != Outcome::Waiting => Next::Nothing,
-        Stage::FollowUp => Next::Nothing,
+        Stage::Announce => Next::Run(run, Stage::Fetch),
+        Stage::PlanEarly => Next::Run(run, Stage::Planned(json!({}))),
+        Stage::Report(..) => Next::Nothing,
         _ => Next::Run(run, Stage::Report(Outcome::Failed, Some(UNAVAILABLE.to_owned()))),
     }
 }
 
 fn undelivered(response: Response) -> Option<Delivery> {
-    let Response::Outbox(response) = response else { panic!("{response:?}") };
-    response.delivery
+    match response {
+        Response::Outbox(response) => response.delivery,
+        Response::Job(JobAnswer::Done) => None,
+        other => panic!("{other:?}"),
+    }
+}
+
+fn planning_stage(run: &RunReference) -> Stage {
+    match &run.job {
+        _ if run.mode == Mode::Plan => Stage::Check,
+        Some(job) if job.is_early => Stage::PlanEarly,
+        _ => Stage::Plan,
+    }
+}
+
+/// The stage that follows from the board's next job for an execution.
+fn after_job(own: RunReference, response: Response) -> (RunReference, Stage) {
+    let Response::Job(answer) = response else { panic!("{response:?}") };
+    match answer {
+        JobAnswer::Fetch { run } => (run, Stage::Fetch),
+        JobAnswer::Plan { run } => (run.clone(), planning_stage(&run)),
+        JobAnswer::Validate { run } => (run, Stage::Validate),
+        JobAnswer::Apply { run } => (run, Stage::Apply),
+        JobAnswer::Ended { run, outcome, code } => (run, Stage::Report(outcome, code)),
+        JobAnswer::AwaitsApproval { run } => (run, Stage::AwaitsApproval),
+        JobAnswer::Done => (own, Stage::Left),
+    }
 }
 
 impl Service {
     /// Chooses an execution that is ready. Returns its name and its next step.
     pub(super) fn choose_step(&self) -> Option<(String, Next)> {
         let mut ready = self.machine.ready();
-        ready.retain(|(name, _)| self.slow.as_ref() != Some(name));
+        ready.retain(|(_, next)| {
+            !matches!(next, Next::Run(run, _) if self.slow.as_deref() == Some(run.run.as_str()))
+        });
         // Time passes for a delayed message only if nothing else is left to do.
         let due = |next: &Next| match next {
             Next::Deliver(delivery) => delivery.at.parse::<Timestamp>().unwrap().as_second(),
@@ -98,14 +124,12 @@ impl Service {
                 self.order("wait", &run)?;
                 return Ok(waiting);
             }
-            Next::Run(run, Stage::FollowUp) => {
-                if run.mode != Mode::Plan {
-                    self.order("follow_up", &run)?;
-                }
-                Next::Nothing
-            }
             Next::Run(run, stage) => {
                 let (run, stage) = self.run_step(*run, stage)?;
+                if matches!(stage, Stage::AwaitsApproval | Stage::Left | Stage::Plan | Stage::Apply)
+                {
+                    self.log_event(format!("{name} of {} comes to {stage:?}", run.estate.0));
+                }
                 Next::Run(Box::new(run), stage)
             }
             Next::Reconcile(request) => {
@@ -180,26 +204,31 @@ impl Service {
     fn run_step(&self, run: RunReference, stage: Stage) -> Result<(RunReference, Stage), Failure> {
         let name = run.run.to_string();
         let next = match stage {
+            Stage::Begin => {
+                let response =
+                    self.dispatch("begin", &name, json!({"begin": run, "machine": ""}))?;
+                return Ok(after_job(run, response));
+            }
+            Stage::Planned(response) => {
+                let payload = json!({"planned": run, "response": response, "machine": ""});
+                return Ok(after_job(run, self.dispatch("planned", &name, payload)?));
+            }
+            Stage::Announce => {
+                self.dispatch("announce", &name, json!({"announce": run, "machine": ""}))?;
+                Stage::Fetch
+            }
             Stage::Check => match self.order("check", &run)? {
-                Response::PlanEarly { .. } => Stage::PlanEarly,
                 Response::Order(OrderAnswer::Waiting) => Stage::Wait,
                 Response::Order(OrderAnswer::Failed { code }) => {
                     Stage::Report(Outcome::Failed, Some(code))
                 }
-                _ if run.mode == Mode::Plan => Stage::Preview,
-                _ => Stage::Plan,
+                _ => Stage::Preview,
             },
             Stage::PlanEarly => {
                 let invocation = PlanInvocation { run: run.clone(), early: true };
                 let runner = self.runner();
                 let plan = plan_early_or_finally(&self.scene.environment, invocation, &runner);
-                let response = json!(self.attempt("early plan", &name, async |_| plan.await)?);
-                Stage::RenderEarly(response)
-            }
-            Stage::RenderEarly(response) => {
-                let payload = json!({"render_early": run, "response": response});
-                self.dispatch("early render", &name, payload)?;
-                Stage::Wait
+                Stage::Planned(json!(self.attempt("early plan", &name, async |_| plan.await)?))
             }
             Stage::Preview => {
                 let invocation = Invocation { run: run.clone() };
@@ -235,12 +264,10 @@ impl Service {
                 });
             }
             Stage::Render(response) => {
-                let invocation = RenderInvocation { run: run.clone(), response: response.clone() };
-                return self.attempt("render", name, async |hosts| {
-                    let rendered =
-                        run_control::render::render(environment, invocation, Some(hosts));
-                    Ok(rendered.await?.answer)
-                });
+                let payload = json!({"render": run, "response": response});
+                let response = self.dispatch("render", name, payload)?;
+                let Response::Step(answer) = response else { panic!("{response:?}") };
+                return Ok(answer);
             }
             Stage::Plan => self.attempt("plan", name, async |_| {
                 run_worker::plan::plan_on(environment, invocation, &runner).await
@@ -260,16 +287,15 @@ impl Service {
     /// The stage that follows from a step's response.
     fn after(&self, run: &RunReference, stage: &Stage, answer: &Answer) -> (RunReference, Stage) {
         let next = match (stage, answer) {
-            (Stage::Fetch, Answer::Success { .. }) => Stage::Check,
-            (Stage::Plan, Answer::Success { .. } | Answer::ApprovalRequired { .. }) => {
-                return (run.clone(), Stage::Render(json!(answer)));
+            (Stage::Fetch, Answer::Success { run }) => planning_stage(run),
+            (Stage::Fetch, Answer::Continue { .. }) => {
+                Stage::Planned(json!({"answer": "continue"}))
             }
-            (Stage::Plan | Stage::Render(_), Answer::Continue { .. }) => Stage::Check,
+            (Stage::Plan, _) if run.mode != Mode::Drift => Stage::Planned(json!(answer)),
+            (Stage::Render(_), Answer::Continue { .. }) => Stage::Check,
             (Stage::Apply, Answer::Continue { .. }) => Stage::Apply,
-            (Stage::Render(_), Answer::Success { .. }) => Stage::Validate,
             (Stage::Validate, Answer::Success { .. }) => Stage::Apply,
             (Stage::Apply, Answer::Success { .. }) => Stage::Report(Outcome::Applied, None),
-            (_, Answer::ApprovalRequired { .. }) => Stage::Report(Outcome::Waiting, None),
             (_, Answer::NothingToDo { .. }) => Stage::Report(Outcome::Planned, None),
             (_, Answer::Rejected { code, .. }) => {
                 Stage::Report(Outcome::Rejected, Some(code.clone()))
@@ -282,7 +308,9 @@ impl Service {
             }
             other => panic!("{other:?}"),
         };
-        (answer.run().clone(), next)
+        // The state machine takes a reference only from functions that run no providers.
+        let is_trusted = matches!(stage, Stage::Fetch | Stage::Render(_));
+        (if is_trusted { answer.run() } else { run }.clone(), next)
     }
 
     fn report(
@@ -292,24 +320,14 @@ impl Service {
         code: Option<String>,
     ) -> Result<Stage, Failure> {
         let name = run.run.as_str();
-        let commit = self.state(run).commit().map(|commit| position(&commit.sha));
+        let commit = self.find(run).and_then(|state| Some(position(&state.commit()?.sha)));
         let mode = run.mode;
         let estate = &run.estate.0;
         self.log_event(format!("{name}, {mode} of {estate} at {commit:?}: {outcome:?} {code:?}"));
-        let waits = outcome == Outcome::Waiting;
-        let payload = json!({
-            "run": run, "machine": "", "outcome": outcome, "code": code,
-            "task_token": waits.then_some(name),
-        });
+        let payload = json!({"run": run, "machine": "", "outcome": outcome, "code": code});
         if let Some(delivery) = undelivered(self.dispatch("report", name, payload)?) {
-            self.machine.set(&format!("{name} delivery"), Next::Deliver(delivery));
+            self.machine.set(&format!("{} delivery", run.execution()), Next::Deliver(delivery));
         }
-        // The function ends the wait of a stopped run through its task token.
-        if let Some(stopped) =
-            self.machine.outcome(name).filter(|stopped| waits && *stopped != outcome)
-        {
-            return Ok(Stage::Report(stopped, None));
-        }
-        Ok(if waits { Stage::WaitingForApproval } else { Stage::FollowUp })
+        Ok(Stage::Reported)
     }
 }

@@ -4,7 +4,7 @@ use super::git::{Commit, GUARDED, REVIEWED};
 use super::people::Method;
 use super::rollouts::scenario;
 use super::{APPROVER, MERGER, Stages, Team, process};
-use serde_json::json;
+use run_model::status::Status;
 
 const DAY: i64 = 24 * 60 * 60;
 
@@ -22,9 +22,6 @@ fn a_plan_is_applied_after_six_days_but_not_after_its_limit() {
     with_a_week(|team| {
         team.change("ada", &[GUARDED], 3);
         let run = team.only_waiting();
-        let render = json!({"render": run, "response": {"run": team.state(&run).reference()}});
-        let response = json!(team.dispatch("render", run.run.as_str(), render).ok());
-        assert_eq!(response["wait_seconds"], 7 * DAY, "{response}");
         team.clock.advance(6 * DAY);
         team.schedule();
         team.work();
@@ -34,7 +31,7 @@ fn a_plan_is_applied_after_six_days_but_not_after_its_limit() {
         assert_eq!(team.inputs(GUARDED)[0], 3);
         team.settle();
 
-        // The state machine would have timed out by now. The plan's own expiry holds without it.
+        // The plan's own expiry holds even if no check has noticed it.
         team.change("ada", &[GUARDED], 4);
         let run = team.only_waiting();
         team.clock.advance(7 * DAY + 1);
@@ -42,6 +39,12 @@ fn a_plan_is_applied_after_six_days_but_not_after_its_limit() {
         team.work();
         assert_eq!(team.inputs(GUARDED)[0], 3);
         assert!(team.text(&run).contains("expired"), "{}", team.text(&run));
+
+        team.change("ada", &[GUARDED], 5);
+        let run = team.only_waiting();
+        team.clock.advance(7 * DAY);
+        team.check_branch();
+        assert_eq!((team.state(&run).status(), team.waiting()), (Status::TimedOut, vec![]));
     });
 }
 

@@ -46,10 +46,11 @@ impl Team {
         self.handle(push);
     }
 
-    /// Checks that a request applies the head of `open`, and that the next push needs no person.
-    fn lift_by_request(&mut self) {
-        self.submit(PLANNER, OPEN, json!({"ref": "main"}));
-        self.work();
+    /// Checks that a request for the head of `open` is held too, and that the push after its
+    /// approval needs no person.
+    fn lift_by_request(&mut self, reason: &str) {
+        self.submit_head(OPEN);
+        self.approve_held(OPEN, &[reason]);
         assert_eq!(self.inputs(OPEN), self.tree()[OPEN]);
         self.change("ada", &[OPEN], 9);
         assert_eq!((self.waiting(), self.inputs(OPEN)), (vec![], self.tree()[OPEN]));
@@ -72,17 +73,16 @@ fn a_rollback_stands_until_a_person_approves_the_head() {
         let late = team.push("ada", "ada", team.with(OPEN, 1, 4));
         team.roll_back(OPEN, good);
         team.handle(late);
-        team.reject_held("rolled back");
+        assert_eq!((team.waiting(), team.inputs(OPEN)), (vec![], [2, 2]));
         // Applying the older commit again is no decision for the newer ones.
         team.submit(PLANNER, OPEN, json!({"commit": sha(good)}));
         team.work();
         team.change_upstream(5);
-        assert_eq!(team.waiting().len(), 1);
         assert_eq!(team.inputs(OPEN), [2, 2]);
 
         team.change("ada", &[OPEN], 6);
         assert_eq!(team.inputs(OPEN), [2, 2]);
-        team.approve_only();
+        team.approve_held(OPEN, &["rolled back"]);
         assert_eq!(team.inputs(OPEN), [6, 4]);
         team.change_upstream(7);
         assert_eq!(team.waiting(), []);
@@ -111,10 +111,10 @@ fn a_renamed_estate_is_held_until_an_approval_and_its_old_runs_end() {
 }
 
 #[test]
-fn a_request_ends_the_hold_of_a_renamed_estate() {
+fn a_request_for_a_renamed_estate_is_held() {
     scenario(|team| {
         team.rename_open();
-        team.lift_by_request();
+        team.lift_by_request("the estate open");
     });
 }
 
@@ -127,7 +127,7 @@ fn no_push_recreates_a_destroyed_estate() {
         team.push_own(BYSTANDER, team.tree());
         team.change("ada", &[OPEN], 3);
         team.reject_held("destroyed");
-        team.lift_by_request();
+        team.lift_by_request("destroyed");
     });
 }
 
@@ -165,7 +165,7 @@ fn a_review_does_not_approve_a_held_run() {
 }
 
 #[test]
-fn a_rollback_is_not_blocked_by_an_estate_that_its_commit_lacks() {
+fn a_rollback_can_go_past_an_estate_that_its_commit_lacks() {
     let stages = Stages { estates: &[&[OPEN], &[GUARDED]], own_approval: false };
     with_reader(REVIEWED, stages, |team| {
         let good = team.head();

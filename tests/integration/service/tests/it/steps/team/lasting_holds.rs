@@ -1,12 +1,10 @@
 //! A hold by an earlier estate lasts as long as its cause, whatever else changes.
 
-use super::four_rules::{DECLINED, DECLINED_UPSTREAM, FAILED, ROLLED_BACK, SUPERSEDED};
 use super::git::{GUARDED, OPEN, REVIEWED, sha};
 use super::holds::{self, with_reader};
-use super::machine::Stage;
+use super::ordering::{DECLINED, DECLINED_UPSTREAM, FAILED, ROLLED_BACK, SUPERSEDED};
 use super::rollouts::{self, TWO_STAGES};
 use super::{APPROVER, MERGER, PLANNER, Stages};
-use run_model::reference::Outcome;
 use serde_json::json;
 
 #[test]
@@ -33,12 +31,12 @@ fn a_rejection_holds_an_estate_that_leaves_its_stage() {
         team.oracle.setup.stages = Stages::default();
         team.upload_settings();
         team.push_own("bob", team.with(OPEN, 1, 4));
-        team.check_held(OPEN, &[DECLINED]);
+        team.check_held(OPEN, &["has new settings"]);
     });
 }
 
 #[test]
-fn a_waiting_plan_shows_a_cause_until_it_goes() {
+fn a_waiting_plan_shows_a_later_rollback_of_the_earlier_stage() {
     rollouts::scenario(Stages { estates: &[&[OPEN], &[GUARDED]], own_approval: false }, |team| {
         let before = team.head();
         team.change("ada", &[GUARDED, OPEN], 3);
@@ -49,19 +47,20 @@ fn a_waiting_plan_shows_a_cause_until_it_goes() {
         team.work();
         assert!(team.text(&run).contains(ROLLED_BACK));
         team.submit_head(OPEN);
-        assert!(!team.text(&run).contains(ROLLED_BACK));
-        assert!(team.approve(&run, APPROVER));
+        team.approve_held(OPEN, &["It was rolled back"]);
+        assert!(!team.approve(&run, APPROVER), "the first attempt shows the hold");
+        team.approve_held(GUARDED, &[ROLLED_BACK]);
+        assert_eq!(team.first_inputs(), [3, 2, 3]);
     });
 }
 
 #[test]
-fn a_cancelled_request_leaves_the_block_in_place() {
+fn a_cancelled_request_holds_its_estate() {
     holds::scenario(|team| {
         team.change("ada", &[GUARDED, OPEN], 3);
         let rejected = team.reject_only();
-        team.submit(PLANNER, OPEN, json!({"ref": "main"}));
-        let request = team.next_apply(OPEN).unwrap();
-        assert!(team.text(&request).contains(DECLINED_UPSTREAM));
+        team.submit_head(OPEN);
+        let request = team.check_held(OPEN, &[DECLINED_UPSTREAM]);
         team.cancel(&request, PLANNER);
         team.work();
         team.retry(&rejected, MERGER);
@@ -85,9 +84,7 @@ fn an_older_commit_is_held_for_the_outputs_that_it_applies() {
         team.submit(PLANNER, OPEN, json!({"commit": sha(older)}));
         team.work();
         assert_eq!(team.inputs(OPEN), [2, 2]);
-        let waiting = team.waiting();
-        assert_eq!(waiting.len(), 2);
-        assert!(waiting.iter().all(|run| team.text(run).contains(DECLINED)));
+        assert_eq!(team.describe(&team.check_held(OPEN, &[DECLINED])).commit, older);
     });
 }
 
@@ -98,22 +95,26 @@ fn rejected_outputs_hold_a_later_stage_after_a_destroy() {
         team.change("ada", &[GUARDED, OPEN], 3);
         team.approve_only();
         team.reject_only();
-        team.check_blocked(OPEN);
+        team.check_waits(OPEN);
         team.oracle.allow_hold(OPEN);
         team.submit(PLANNER, REVIEWED, json!({"destroy": true}));
         team.work();
         team.approve_only();
-        team.check_held(OPEN, &[DECLINED]);
+        team.check_waits(OPEN);
+        team.submit_head(OPEN);
+        let text = team.text(&team.only_waiting());
+        assert!(text.contains(DECLINED) && text.contains("must be an override"), "{text}");
     });
 }
 
 #[test]
-fn a_stage_waits_although_an_earlier_one_reads_its_neighbour() {
+fn a_stage_is_held_if_an_earlier_one_reads_its_neighbour() {
     let stages = Stages { estates: &[&[REVIEWED], &[GUARDED, OPEN]], own_approval: false };
     with_reader(REVIEWED, stages, |team| {
-        let commit = team.change("ada", &[REVIEWED, OPEN], 3);
-        assert_eq!(team.member(commit, OPEN)["waits_for"], "stage s0");
-        team.approve_only();
+        team.change("ada", &[REVIEWED, OPEN], 3);
+        team.check_held(OPEN, &["goes ahead of reviewed"]);
+        assert!(team.approve(&team.waiting_of(REVIEWED), APPROVER));
+        team.work();
         assert_eq!(team.first_inputs(), [2, 3, 3]);
     });
 }
@@ -124,7 +125,7 @@ fn without_paths_only_a_change_of_staging_supersedes() {
         let settings = team.oracle.setup.settings(team.names);
         team.upload(&settings.replace("paths = ['open']", "").replace("paths = ['guarded']", ""));
         team.oracle.allow_hold(OPEN);
-        team.submit_head(OPEN);
+        team.check_branch();
         team.change("ada", &[GUARDED, OPEN], 3);
         team.push_own("bob", team.tree());
         team.approve_only();
@@ -149,9 +150,9 @@ fn a_rejected_rollback_leaves_the_run_for_changed_outputs() {
         assert!(team.approve(&team.waiting_of(GUARDED), APPROVER));
         team.work();
         team.reject_only();
-        let list = team.get("/runs", OPEN);
-        assert_eq!(list["runs"][0]["cause"]["reason"], "outputs_changed", "{list}");
-        assert_eq!(list["behind"], 0);
+        team.approve_held(OPEN, &["terraform_data.note", "was rejected or cancelled"]);
+        assert_eq!(team.inputs(OPEN), [3, 2]);
+        assert_eq!(team.get("/runs", OPEN)["behind"], 0);
     });
 }
 
@@ -161,11 +162,7 @@ fn a_plan_shows_a_rollback_from_just_before_its_wait() {
         let before = team.head();
         let push = team.push("ada", "ada", team.changing(&[GUARDED, OPEN], 3));
         team.deliver(push);
-        let rendered = Stage::Report(Outcome::Waiting, None);
-        while team.machine.at(&rendered).is_empty() {
-            assert!(team.step());
-        }
-        team.slow = Some(team.machine.at(&rendered)[0].run.to_string());
+        team.slow = Some(team.next_planned(GUARDED).run.to_string());
         team.submit(PLANNER, OPEN, json!({"commit": sha(before)}));
         team.work();
         team.approve_only();

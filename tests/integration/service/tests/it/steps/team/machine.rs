@@ -23,22 +23,39 @@ pub(super) enum Next {
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Stage {
+    Begin,
     Fetch,
-    Check,
-    Wait,
-    WaitingForRun,
     PlanEarly,
-    /// With the response of `plan`.
-    RenderEarly(Value),
-    Preview,
     Plan,
-    /// With the response of `plan` or `preview`.
-    Render(Value),
-    WaitingForApproval,
+    /// With the response of `plan`.
+    Planned(Value),
     Validate,
     Apply,
     Report(Outcome, Option<String>),
-    FollowUp,
+
+    // Only previews have these.
+    Announce,
+    Check,
+    Wait,
+    WaitingForRun,
+    Preview,
+    /// With the response of `preview`.
+    Render(Value),
+
+    // The execution has ended at these.
+    AwaitsApproval,
+    /// The run waits for another, or another execution has it.
+    Left,
+    Reported,
+}
+
+impl Stage {
+    fn is_ready(&self) -> bool {
+        !matches!(
+            self,
+            Stage::WaitingForRun | Stage::AwaitsApproval | Stage::Left | Stage::Reported
+        )
+    }
 }
 
 /// The executions by name. The name is also the task token.
@@ -50,21 +67,21 @@ impl Machine {
         self.0.lock().unwrap().insert(name.to_owned(), next);
     }
 
-    /// The outcome that a run is about to report, if it has one.
-    pub(super) fn outcome(&self, name: &str) -> Option<Outcome> {
-        match self.0.lock().unwrap().get(name) {
-            Some(Next::Run(_, Stage::Report(outcome, _))) => Some(*outcome),
-            _ => None,
-        }
+    /// Sets the next step of the execution that a reference names.
+    pub(super) fn move_to(&self, run: &RunReference, stage: Stage) {
+        self.set(run.execution(), Next::Run(Box::new(run.clone()), stage));
+    }
+
+    /// Removes an execution, as if it had never been started.
+    pub(super) fn forget(&self, name: &str) {
+        self.0.lock().unwrap().remove(name);
     }
 
     /// The executions that neither wait nor have ended.
     pub(super) fn ready(&self) -> Vec<(String, Next)> {
-        let is_ready = |next: &Next| {
-            !matches!(
-                next,
-                Next::Nothing | Next::Run(_, Stage::WaitingForRun | Stage::WaitingForApproval)
-            )
+        let is_ready = |next: &Next| match next {
+            Next::Run(_, stage) => stage.is_ready(),
+            _ => *next != Next::Nothing,
         };
         let executions = self.0.lock().unwrap();
         executions
@@ -74,10 +91,10 @@ impl Machine {
             .collect()
     }
 
-    /// The executions that have yet to fetch their commit, or to start the runs that will.
+    /// The executions that have yet to look at their branch, or to start the runs that will.
     pub(super) fn unfetched(&self) -> BTreeSet<String> {
         let is_unfetched = |next: &Next| {
-            matches!(next, Next::Reconcile(_) | Next::StartRuns(_) | Next::Run(_, Stage::Fetch))
+            matches!(next, Next::Reconcile(_) | Next::StartRuns(_) | Next::Run(_, Stage::Begin))
         };
         self.ready()
             .into_iter()
@@ -93,8 +110,21 @@ impl Machine {
 
     /// The runs that are at a stage.
     pub(super) fn at(&self, stage: &Stage) -> Vec<RunReference> {
+        self.at_any(|other| other == stage)
+    }
+
+    /// The runs whose plan is about to be rendered.
+    pub(super) fn planned(&self) -> Vec<RunReference> {
+        self.at_any(|stage| matches!(stage, Stage::Planned(_)))
+    }
+
+    pub(super) fn is_at(&self, run: &RunReference, stage: &Stage) -> bool {
+        self.at(stage).iter().any(|other| other.run == run.run)
+    }
+
+    fn at_any(&self, is_wanted: impl Fn(&Stage) -> bool) -> Vec<RunReference> {
         let run = |next: &Next| match next {
-            Next::Run(run, run_stage) if run_stage == stage => Some((**run).clone()),
+            Next::Run(run, stage) if is_wanted(stage) => Some((**run).clone()),
             _ => None,
         };
         self.0.lock().unwrap().values().filter_map(run).collect()
@@ -102,19 +132,14 @@ impl Machine {
 
     fn wake(&self, token: &str, error: Option<&str>) -> Result<(), ExecutionError> {
         let mut executions = self.0.lock().unwrap();
-        let Some(Next::Run(_, stage)) = executions.get_mut(token) else {
+        let Some(Next::Run(_, stage @ Stage::WaitingForRun)) = executions.get_mut(token) else {
             return Err(ExecutionError::NotWaiting);
         };
-        *stage = match (&*stage, error) {
-            (Stage::WaitingForRun, None) => Stage::Check,
-            (Stage::WaitingForApproval, None) => Stage::Validate,
-            (
-                Stage::WaitingForRun
-                | Stage::WaitingForApproval
-                | Stage::Report(Outcome::Waiting, _),
-                Some(error),
-            ) => Stage::Report(serde_json::from_value(error.to_lowercase().into()).unwrap(), None),
-            _ => return Err(ExecutionError::NotWaiting),
+        *stage = match error {
+            None => Stage::Check,
+            Some(error) => {
+                Stage::Report(serde_json::from_value(error.to_lowercase().into()).unwrap(), None)
+            }
         };
         Ok(())
     }
@@ -124,7 +149,11 @@ impl Machine {
 impl Executions for Machine {
     async fn start(&self, name: &str, input: &Value) -> Result<(), ExecutionError> {
         let first = if let Some(run) = input.get("run") {
-            let stage = if run["mode"] == "apply" { Stage::Validate } else { Stage::Fetch };
+            let stage = match run["mode"].as_str() {
+                Some("plan") => Stage::Announce,
+                Some("drift") => Stage::Fetch,
+                _ => Stage::Begin,
+            };
             Next::Run(serde_json::from_value(run.clone()).unwrap(), stage)
         } else if let Some(delivery) = input.get("delivery") {
             Next::Deliver(serde_json::from_value(delivery.clone()).unwrap())

@@ -8,7 +8,6 @@ mod convergence;
 mod executions;
 mod expiry;
 mod files;
-mod four_rules;
 mod git;
 mod holds;
 mod host;
@@ -18,10 +17,11 @@ mod machine;
 mod observation;
 mod offers;
 mod oracle;
+mod ordering;
 mod outages;
-mod overtaking;
 mod people;
 mod process;
+mod replanning;
 mod reporting;
 mod rollbacks;
 mod rollout_page;
@@ -31,7 +31,7 @@ mod service;
 mod simulation;
 mod skipped_commits;
 mod stopping;
-mod unblocking;
+mod upstream_waits;
 
 use engine_model::environment::identifiers::Principal;
 use files::{Names, SHARED_DIRECTORY, estate_named};
@@ -42,8 +42,10 @@ use oracle::{Oracle, Run, Upstream};
 use run_api::ApiRequest;
 use run_model::author::Author;
 use run_model::deployment::HostKind;
+use run_model::kind::RunKind;
 use run_model::order::Reason;
 use run_model::reference::RunReference;
+use run_model::status::Status;
 use serde_json::Value;
 use service::{Faults, Service};
 use std::collections::BTreeMap;
@@ -156,6 +158,8 @@ struct Team {
     events: Vec<(Event, ApiRequest)>,
     /// The names of the estates in the deployment's settings.
     names: Names,
+    /// The runs whose last plan was empty, and that have not ended.
+    empty_plans: Vec<RunReference>,
     /// The runs that have failed, or were rejected or cancelled.
     unsuccessful: Vec<RunReference>,
     /// The runs that people have started as retries, each with the requester of the run that it
@@ -208,6 +212,7 @@ impl Team {
             service,
             events: Vec::new(),
             names: Names::default(),
+            empty_plans: Vec::new(),
             unsuccessful: Vec::new(),
             retries: BTreeMap::new(),
         };
@@ -266,7 +271,7 @@ impl Team {
         self.oracle.setup.estates.contains(&estate) && self.names.for_estate(estate) == name
     }
 
-    /// The estate, commit and requester of a run that has been fetched.
+    /// The estate, commit and requester of a run that has begun.
     fn describe(&self, run: &RunReference) -> Run {
         let state = self.state(run);
         let (requester, is_requested) = self.request_of(&state);
@@ -277,7 +282,7 @@ impl Team {
             is_full: state.request.options.is_empty(),
             is_destroy: state.request.options.destroy,
             has_targets: !state.request.options.targets.is_empty(),
-            has_cause: state.request.cause.is_some(),
+            has_cause: state.request.cause.is_some() || state.kind() == RunKind::FollowUp,
             is_requested,
             requester,
         }
@@ -291,7 +296,7 @@ impl Team {
         };
         match (&state.request.cause, self.retries.get(state.id.as_str())) {
             (None, Some(requester)) => (*requester, true),
-            (None, None) => (principal, principal.is_some()),
+            (None, None) => (principal, state.kind().is_requested()),
             (Some(cause), _) => {
                 let estate = cause.after.estate.clone();
                 let run = cause.after.run.clone();
@@ -317,7 +322,7 @@ impl Team {
         self.faults = Faults::None;
         self.restart();
         self.work();
-        while let Some(run) = self.waiting().pop() {
+        while let Some(run) = self.next_to_approve() {
             // A rejection that was interrupted has to be repeated.
             let is_decided = self.approve(&run, BYSTANDER) || self.approve(&run, MERGER)
                 // The second attempt follows a refusal that has reported a new cause of a hold.
@@ -329,7 +334,14 @@ impl Team {
             assert!(is_decided, "{} cannot be approved", run.run);
             self.work();
         }
-        assert_eq!(self.machine.at(&Stage::WaitingForRun), [], "these runs were never woken");
+        assert_eq!(self.machine.at(&Stage::WaitingForRun), [], "these previews were never woken");
+    }
+
+    /// A run that waits only for a person, or else one that also waits for another estate.
+    fn next_to_approve(&self) -> Option<RunReference> {
+        let mut runs = self.open_runs();
+        runs.retain(|run| run.status() == Status::WaitingForApproval);
+        Some(runs.iter().min_by_key(|run| run.progress.waiting_for.is_some())?.reference())
     }
 
     fn check_converged(&mut self, estate: usize) {
@@ -337,14 +349,13 @@ impl Team {
         if self.host.lock().git.has_upstream(estate) {
             before.push(GUARDED);
         }
-        let is_behind = |other: usize| self.get("/runs", other)["behind"] != 0;
-        let may_be_blocked = before.iter().any(|other| is_behind(*other));
+        let is_behind = before.iter().any(|other| self.get("/runs", *other)["behind"] != 0);
         let may_wait = self.waiting().iter().any(|run| {
             // An earlier stage may itself wait for the estate upstream of it.
             !before.is_empty() && estate_named(run.estate.0.as_str()) != estate
         });
         let real = self.oracle.has_records(estate).then(|| self.inputs(estate));
         let list = self.get("/runs", estate);
-        self.oracle.check_converged(estate, real, &list, Upstream { may_be_blocked, may_wait });
+        self.oracle.check_converged(estate, real, &list, Upstream { is_behind, may_wait });
     }
 }

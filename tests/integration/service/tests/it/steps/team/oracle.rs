@@ -1,7 +1,7 @@
 //! The test's own record of who wrote, reviewed and approved what, and the rules of the
 //! documentation in those terms.
 //!
-//! It reads no ledger, authorship or approval of the deployment. From a run it takes only the
+//! It reads no board, authorship or approval of the deployment. From a run it takes only the
 //! subject: see [`Run`]. Further rules are in [`contents`], [`earlier`], [`holds`], [`reviews`]
 //! and [`unrelated`]. [`statuses`] and [`titles`] check what people are told.
 
@@ -15,7 +15,7 @@ mod unrelated;
 
 pub(super) use contents::Upstream;
 
-use super::git::{ESTATES, Person, REVIEWED};
+use super::git::{ESTATES, GUARDED, Inputs, Person, REVIEWED};
 use super::host::{Command, Host, Hosted};
 use super::{APPROVER, MERGER, PLANNER, Setup};
 use contents::Contents;
@@ -70,6 +70,8 @@ struct Push {
 struct RunHistory {
     /// When it took its first step.
     started: Moment,
+    /// Whether its commit is known.
+    has_begun: bool,
     /// When it was last allowed to plan.
     admitted: Moment,
     /// When its last plan was first checked for holds.
@@ -78,13 +80,15 @@ struct RunHistory {
     approved: Moment,
     /// When its successful plan or apply was last reported.
     reported: Moment,
-    /// The last commit that was reported as applied when it was fetched.
+    /// The last commit that was reported as applied when it began.
     fetched_after: usize,
     /// The estate's applied commit when the plan was made.
     base: usize,
     /// The commit that it has rolled back.
     undone: Option<usize>,
-    /// When the plan was first shown for approval.
+    /// The output of `guarded` that its last plan has read, if it reads one.
+    read_output: Option<u64>,
+    /// When its last plan was made.
     presented: Option<i64>,
     planned_early: Option<i64>,
 
@@ -119,6 +123,8 @@ struct EstateHistory {
     parts: Vec<(usize, Moment)>,
     /// Whether it was ever rolled back, destroyed, stopped, renamed or force-pushed.
     has_left_branch: bool,
+    /// The inputs of the branch when a person last requested a rollback.
+    rollback_request: Option<Inputs>,
     contents: Contents,
     holds: Holds,
     knowledge: Knowledge,
@@ -137,7 +143,7 @@ pub(super) struct Oracle {
     /// The commits that a force push has removed from the branch, or has made its head again.
     rewritten: BTreeSet<usize>,
     moves: Vec<Move>,
-    /// The commits that a run has fetched while they were the head. Each is sure to end a push.
+    /// The commits whose run has begun while they were the head. Each is sure to end a push.
     examined: BTreeSet<usize>,
     now: Moment,
     /// How often each situation was reached.
@@ -200,10 +206,38 @@ impl Oracle {
         self.allow_hold(estate);
     }
 
-    pub(super) fn fetched(&mut self, run: &Run) {
+    pub(super) fn started(&mut self, run: &str) {
+        if self.history(run).started == 0 {
+            self.history(run).started = self.tick();
+        }
+    }
+
+    pub(super) fn begun(&mut self, run: &Run) {
+        if std::mem::replace(&mut self.history(&run.id).has_begun, true) {
+            return;
+        }
         self.history(&run.id).fetched_after = self.estates[run.estate].knowledge.applied;
-        if run.commit == self.host.lock().git.head && !run.is_requested {
+        if !run.is_requested && run.commit == self.host.lock().git.head {
             self.examined.insert(run.commit);
+        }
+        if run.is_requested && run.is_full {
+            self.requested(run.estate, run.commit);
+        }
+    }
+
+    /// A request for an older commit is a rollback from then on, even if it is never applied.
+    pub(super) fn requested(&mut self, estate: usize, commit: usize) {
+        let hosted = self.host.lock();
+        let git = &hosted.git;
+        let knowledge = &self.estates[estate].knowledge;
+        let mut later = git.added(commit, git.head).into_iter();
+        let is_rollback = later.any(|later| knowledge.may_affect(git, estate, later));
+        let head_inputs = git.tree(git.head)[estate];
+        drop(hosted);
+        if is_rollback {
+            self.left_branch(estate);
+            self.allow_later_holds(estate, Problem::RolledBack);
+            self.estates[estate].rollback_request = Some(head_inputs);
         }
     }
 
@@ -225,9 +259,6 @@ impl Oracle {
         before: &BTreeSet<String>,
         now: &BTreeSet<String>,
     ) {
-        if self.history(name).started == 0 {
-            self.history(name).started = self.tick();
-        }
         for push in self.pushes.iter_mut().filter(|push| push.unfetched.contains(name)) {
             push.unfetched.extend(now.difference(before).cloned());
             push.unfetched.retain(|estate| now.contains(estate));
@@ -338,23 +369,40 @@ impl Oracle {
         }
     }
 
-    /// A rejected push is not planned again by itself.
-    pub(super) fn planned(&mut self, run: &Run) {
+    /// An approval stands only if the run's next plan has the same changes.
+    pub(super) fn planned(&mut self, run: &Run, now: i64) {
+        self.check_planned(run);
+        let hosted = self.host.lock();
+        let git = &hosted.git;
+        let reads = run.is_full && git.reads_upstream && git.downstream == run.estate;
+        let output = reads.then(|| git.tree(self.estates[GUARDED].applied)[GUARDED][0]);
+        drop(hosted);
+        let history = self.history(&run.id);
+        history.is_approved &= history.read_output == output;
+        history.read_output = output;
+        history.presented = Some(now);
+    }
+
+    /// A rejected push is not planned again by itself, unless a declined rollback returns to it.
+    fn check_planned(&mut self, run: &Run) {
         let estate = &self.estates[run.estate];
         let is_pushed = |other: &Run| {
             !other.is_requested && !other.has_cause && !self.rewritten.contains(&other.commit)
         };
-        let is_retry = estate
-            .rejected
-            .iter()
-            .any(|rejected| rejected.commit == run.commit && is_pushed(rejected));
+        // A run that was cancelled while it planned finishes that step.
+        let is_same = |other: &Run| other.commit == run.commit && other.id != run.id;
+        let is_retry = estate.rollback_request.is_none()
+            && estate.rejected.iter().any(|rejected| is_same(rejected) && is_pushed(rejected));
         assert!(!(is_retry && is_pushed(run)), "a rejected commit is retried: {run:?}");
         self.check_related(run);
+        if run.is_full {
+            self.allow_superseded_holds(run);
+        }
         self.history(&run.id).base = self.estates[run.estate].applied;
     }
 
     pub(super) fn planned_early(&mut self, run: &Run, now: i64) {
-        self.planned(run);
+        self.check_planned(run);
         self.history(&run.id).planned_early.get_or_insert(now);
     }
 
@@ -370,7 +418,7 @@ impl Oracle {
     }
 
     /// Asserts that a run waits for an approval only if it has a reason.
-    pub(super) fn presenting(&mut self, run: &Run, now: i64) {
+    pub(super) fn presenting(&mut self, run: &Run) {
         let is_expected = self.setup.requires_approval(run.estate)
             || !run.is_full
             || run.is_requested
@@ -379,7 +427,6 @@ impl Oracle {
             || self.has_own_approval(run)
             || self.has_dependent_stage(run);
         assert!(is_expected, "a run waits for an approval that it does not need: {run:?}");
-        self.history(&run.id).presented.get_or_insert(now);
     }
 
     pub(super) fn approved(&mut self, run: &Run, person: Person) {
@@ -537,7 +584,9 @@ impl Oracle {
         assert!(!is_rejected, "a rejected run is applied: {run:?}");
         assert!(!self.runs[&run.id].is_cancelled, "a cancelled run is applied: {run:?}");
         let stopped = &self.estates[run.estate].stopped;
-        let is_held = !run.is_requested && stopped.iter().any(|other| other.id != run.id);
+        let is_continued = |other: &Run| self.host.lock().git.contains(run.commit, other.commit);
+        let is_held =
+            stopped.iter().any(|other| other.id != run.id && other.is_full && is_continued(other));
         let is_waived = run.is_full
             && !is_rollback
             && !self.has_own_approval(run)
@@ -568,7 +617,7 @@ impl Oracle {
         if run.is_full {
             self.check_stages(run, is_finally_approved);
             self.check_setbacks(run, is_finally_approved);
-            self.check_renamed(run, is_finally_approved || run.is_requested);
+            self.check_renamed(run, is_finally_approved);
             self.check_hold(run, is_finally_approved);
             self.end_hold(run);
             self.settle_setbacks(run, false);

@@ -30,21 +30,17 @@ fn scenario(middle: Option<usize>, script: impl FnOnce(&mut Team)) {
     });
 }
 
-/// Pushes a change, and returns the run of the estate `stalled`, whose fetch does not respond.
+/// Pushes a change, and returns the run of the estate `stalled`, whose first step hangs.
 fn push(team: &mut Team, changed: &[usize], input: u64, stalled: &str) -> RunReference {
     let push = team.push("ada", "ada", team.changing(changed, input));
     team.deliver(push);
-    stall(team, stalled)
+    stall(team, stalled, &Stage::Begin)
 }
 
-fn stall(team: &mut Team, stalled: &str) -> RunReference {
-    let run = team
-        .machine
-        .at(&Stage::Fetch)
-        .into_iter()
-        .find(|run| run.estate.0.as_str() == stalled)
-        .unwrap();
-    team.machine.set(run.run.as_str(), Next::Nothing);
+fn stall(team: &Team, stalled: &str, stage: &Stage) -> RunReference {
+    let run =
+        team.machine.at(stage).into_iter().find(|run| run.estate.0.as_str() == stalled).unwrap();
+    team.machine.set(run.execution(), Next::Nothing);
     run
 }
 
@@ -55,11 +51,11 @@ fn use_up_retries(team: &mut Team, run: &RunReference) {
 
 fn give_up(team: &mut Team, run: &RunReference) {
     let caught = Stage::Report(Outcome::Failed, Some("Unavailable".to_owned()));
-    team.machine.set(run.run.as_str(), Next::Run(Box::new(run.clone()), caught));
+    team.machine.move_to(run, caught);
 }
 
 #[test]
-fn an_upstream_run_blocks_only_if_the_push_has_changed_its_estate() {
+fn an_upstream_run_is_awaited_only_if_the_push_has_changed_its_estate() {
     scenario(None, |team| {
         for (changed, input) in [(&[OPEN][..], 3), (&[GUARDED, OPEN], 4)] {
             let run = push(team, changed, input, "guarded");
@@ -74,7 +70,7 @@ fn an_upstream_run_blocks_only_if_the_push_has_changed_its_estate() {
 }
 
 #[test]
-fn a_targeted_upstream_run_does_not_make_the_interrupted_one_block() {
+fn a_targeted_upstream_run_does_not_make_a_reader_wait() {
     scenario(None, |team| {
         let note = ["terraform_data.note"];
         team.submit(PLANNER, GUARDED, json!({"targets": note, "replace": note}));
@@ -105,14 +101,14 @@ fn an_output_that_has_changed_during_the_outage_is_still_applied() {
 }
 
 #[test]
-fn an_upstream_run_for_a_changed_output_blocks() {
+fn an_upstream_run_for_a_changed_output_is_awaited() {
     scenario(Some(REVIEWED), |team| {
         let run = push(team, &[GUARDED, OPEN], 3, "reviewed");
         let is_of_middle = |run: &RunReference| run.estate.0.as_str() == "reviewed";
         while !team.machine.at(&Stage::Fetch).iter().any(is_of_middle) {
             assert!(team.step(), "no run has started for the changed output");
         }
-        let follow_up = stall(team, "reviewed");
+        let follow_up = stall(team, "reviewed", &Stage::Fetch);
         give_up(team, &run);
         use_up_retries(team, &follow_up);
         assert_eq!([GUARDED, OPEN].map(|estate| team.inputs(estate)), [[3, 2], [2, 2]]);

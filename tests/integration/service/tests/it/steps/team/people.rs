@@ -4,11 +4,10 @@
 use super::Team;
 use super::git::{Commit, Person, Tree};
 use super::host::{Command, Event, Merge, PullRequest, Review, Verdict};
-use super::machine::Stage;
 use engine_model::environment::clock::Clock;
 use run_api::ApiError;
 use run_model::approvers::Refusal;
-use run_model::reference::{Outcome, RunReference};
+use run_model::reference::RunReference;
 use run_store::approval::ApprovalError;
 use serde_json::{Value, json};
 
@@ -152,11 +151,8 @@ impl Team {
     /// Delivers an event. Returns the response, unless `api` dies.
     pub(super) fn deliver(&mut self, event: usize) -> Option<Value> {
         let (meaning, request) = self.events[event].clone();
-        let mut waiting = self.waiting();
-        waiting.extend(self.machine.at(&Stage::Report(Outcome::Waiting, None)));
-        for stage in [Stage::Check, Stage::Wait, Stage::WaitingForRun, Stage::Plan] {
-            waiting.extend(self.machine.at(&stage));
-        }
+        let is_comment = matches!(meaning, Event::Comment(_));
+        let mut open = if is_comment { self.open_runs() } else { Vec::new() };
         let response = self
             .invoke("api", &format!("event {event}"), self.answer(&request))
             .map(Result::unwrap);
@@ -166,9 +162,11 @@ impl Team {
                 self.oracle.push_delivered(pusher, before, after, self.machine.unfetched());
             }
             (Event::Comment(command), _) => {
-                waiting.retain(|run| self.is_deployed(run));
-                let describe = |run| (self.describe(run), self.state(run).progress.plan.is_none());
-                let waiting: Vec<_> = waiting.iter().map(describe).collect();
+                open.retain(|run| self.is_deployed(&run.reference()) && run.commit().is_some());
+                let mut waiting = Vec::new();
+                for run in open {
+                    waiting.push((self.describe(&run.reference()), run.progress.plan.is_none()));
+                }
                 self.oracle.commented(&command, &waiting, response.as_ref());
             }
             _ => {}
@@ -244,7 +242,7 @@ impl Team {
         matches!(response, Some(Ok(_)))
     }
 
-    /// Cancels a run that has been fetched, and repeats the request until `api` responds.
+    /// Cancels a run that has begun, and repeats the request until `api` responds.
     pub(super) fn cancel(&mut self, run: &RunReference, person: Person) {
         if self.state(run).status().is_final() {
             return;

@@ -39,16 +39,16 @@ impl Team {
 #[test]
 fn a_run_is_named_by_its_own_changes() {
     scenario(Stages { own_approval: true, ..TWO_STAGES }, |team| {
-        team.change("bob", &[GUARDED], BROKEN);
+        let broken = team.change("bob", &[GUARDED], BROKEN);
         let change = team.change("ada", &[OPEN], 3);
-        let repair = team.change("bob", &[GUARDED], 3);
+        team.change("bob", &[GUARDED], 3);
         assert!(team.approve(&team.waiting_of(GUARDED), APPROVER));
         team.work();
         let run = team.only_waiting();
         assert_eq!(team.headline(&run, OPEN), format!("{} by ada", title(change)));
         let rollout = team.rollout(team.describe(&run).commit, APPROVER);
         assert_eq!(rollout["headline"]["what"], title(change));
-        assert!(rollout["other_changes"].to_string().contains(&title(repair)), "{rollout}");
+        assert!(rollout["other_changes"].to_string().contains(&title(broken)), "{rollout}");
     });
 }
 
@@ -92,7 +92,7 @@ fn a_superseded_commit_turns_green() {
 }
 
 #[test]
-fn a_rejected_or_reverted_commit_stays_red() {
+fn a_rejected_commit_stays_red_and_a_reverted_one_turns_green() {
     with_both_statuses(Stages::default(), |team| {
         let rejected = team.change("ada", &[GUARDED], 3);
         team.reject_only();
@@ -100,7 +100,7 @@ fn a_rejected_or_reverted_commit_stays_red() {
         team.approve_only();
         let reverted = team.change("ada", &[GUARDED], 4);
         team.change("ada", &[GUARDED], 3);
-        assert!(!team.is_green(rejected, GUARDED) && !team.is_green(reverted, GUARDED));
+        assert!(!team.is_green(rejected, GUARDED) && team.is_green(reverted, GUARDED));
     });
 }
 

@@ -7,7 +7,10 @@ use serde_json::{Value, json};
 
 impl Team {
     /// Submits a rollback of all estates, again if `api` dies.
-    pub(super) fn roll_back_all(&self, commit: usize) -> Value {
+    pub(super) fn roll_back_all(&mut self, commit: usize) -> Value {
+        for estate in [GUARDED, REVIEWED, OPEN] {
+            self.oracle.requested(estate, commit);
+        }
         self.clock.advance(1);
         let path = format!("/rollbacks/{}", sha(commit));
         let estates = [OPEN, REVIEWED, GUARDED].map(|estate| self.names.for_estate(estate));

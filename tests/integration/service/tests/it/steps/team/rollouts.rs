@@ -1,13 +1,14 @@
 //! Rollouts that are approved once, and commits that are promoted through stages.
 
-use super::four_rules::{DECLINED, FAILED, ROLLED_BACK};
+use super::files::estate_named;
 use super::git::{BROKEN, Commit, ESTATES, GUARDED, OPEN, Person, REVIEWED, Tree, sha};
 use super::machine::Stage;
+use super::ordering::{DECLINED, FAILED, ROLLED_BACK};
 use super::people::Method;
 use super::{APPROVER, Faults, MERGER, PLANNER, STACK, Stages, Team, process};
 use engine_model::environment::identifiers::Principal;
 use run_api::{ApiError, ApiRequest};
-use run_model::reference::{Outcome, RunReference};
+use run_model::reference::RunReference;
 use serde_json::{Value, json};
 
 /// `guarded`, then `open`, which needs no approval by itself.
@@ -120,12 +121,27 @@ impl Team {
             .clone()
     }
 
+    /// Takes steps until the final plan of an estate is about to be rendered.
+    pub(super) fn next_planned(&mut self, estate: usize) -> RunReference {
+        let is_wanted = |run: &RunReference| {
+            run.estate.0.as_str() == ESTATES[estate]
+                && run.job.as_ref().is_some_and(|job| !job.is_early)
+        };
+        loop {
+            if let Some(run) = self.machine.planned().into_iter().find(is_wanted) {
+                return run;
+            }
+            assert!(self.step());
+        }
+    }
+
     pub(super) fn waiting_of(&self, estate: usize) -> RunReference {
-        self.waiting().into_iter().find(|run| run.estate.0.as_str() == ESTATES[estate]).unwrap()
+        let name = self.names.for_estate(estate);
+        self.waiting().into_iter().find(|run| run.estate.0.as_str() == name).unwrap()
     }
 
     pub(super) fn text(&self, run: &RunReference) -> String {
-        let estate = ESTATES.iter().position(|name| *name == run.estate.0.as_str()).unwrap();
+        let estate = estate_named(run.estate.0.as_str());
         self.get(&format!("/runs/{}", run.run), estate)["text"].as_str().unwrap().to_owned()
     }
 
@@ -155,7 +171,8 @@ fn one_approval_covers_an_estate_and_the_one_downstream_although_functions_die()
         while !team.offered(commit, APPROVER).is_empty() {
             team.approve_rollout(commit, APPROVER);
         }
-        team.work();
+        // The request that has died was not repeated, so it may have left a job to start.
+        team.check_branch();
         assert_eq!((team.waiting(), team.first_inputs()), (vec![], [3, 3, 2]));
     });
 }
@@ -235,11 +252,7 @@ fn a_run_that_is_cancelled_just_before_its_wait_causes_no_error_of_a_function() 
     scenario(Stages::default(), |team| {
         let push = team.push("ada", "ada", team.changing(&[REVIEWED], 3));
         team.deliver(push);
-        let about_to_wait = Stage::Report(Outcome::Waiting, None);
-        while team.machine.at(&about_to_wait).is_empty() {
-            assert!(team.step());
-        }
-        let run = team.machine.at(&about_to_wait).remove(0);
+        let run = team.next_planned(REVIEWED);
         team.cancel(&run, APPROVER);
         team.work();
         assert_eq!(team.state(&run).status().to_string(), "cancelled");
@@ -367,24 +380,24 @@ fn a_stage_with_its_own_approval_is_approved_once_and_only_after_the_earlier_one
 #[test]
 fn only_an_override_goes_past_a_stage() {
     scenario(TWO_STAGES, |team| {
-        let blocked = team.change("ada", &[GUARDED, OPEN], 3);
+        let rejected = team.change("ada", &[GUARDED, OPEN], 3);
         assert!(team.reject(&team.only_waiting(), APPROVER));
         team.work();
-        assert_eq!(team.member(blocked, OPEN)["run"]["code"], "blocked");
+        assert_eq!(team.member(rejected, OPEN)["waits_for"], "stage s0");
 
         team.push_own("bob", team.with(OPEN, 1, 4));
         let commit = team.head();
-        team.check_blocked(OPEN);
+        team.check_waits(OPEN);
         team.submit_head(OPEN);
         let run = team.only_waiting();
         let text = team.text(&run);
         assert!(
-            text.contains(&format!("guarded (stage s0) has not applied {}", &sha(blocked)[..7])),
+            text.contains(&format!("guarded (stage s0) has not applied {}", &sha(rejected)[..7])),
             "{text}"
         );
         assert_eq!(
             team.member(commit, OPEN)["run"]["promotion"]["gaps"][0]["commits"][0]["sha"],
-            sha(blocked)
+            sha(rejected)
         );
         assert!(!team.approve(&run, APPROVER));
         assert_eq!(team.approve_rollout(commit, APPROVER), [] as [String; 0]);
@@ -403,6 +416,7 @@ fn only_an_override_goes_past_a_stage() {
 fn a_targeted_run_needs_an_override_too() {
     scenario(TWO_STAGES, |team| {
         team.change("ada", &[GUARDED, OPEN], 3);
+        team.reject_only();
         team.submit(PLANNER, OPEN, json!({"targets": ["terraform_data.a"]}));
         team.work();
         assert!(!team.approve(&team.waiting_of(OPEN), APPROVER));
@@ -450,9 +464,7 @@ fn a_stage_waits_only_for_its_own_pushes() {
         let push = team.push("ada", "ada", team.changing(&[OPEN], 5));
         team.deliver(push);
         team.step();
-        team.slow = Some(team.machine.at(&Stage::Check).pop().unwrap().run.to_string());
-        // A delivery would also replace the run of `open`, whose files are unknown until it has
-        // planned.
+        team.slow = Some(team.machine.at(&Stage::Fetch).pop().unwrap().run.to_string());
         team.push("ada", "ada", team.changing(&[GUARDED], 5));
         team.submit(PLANNER, GUARDED, json!({"ref": "main"}));
         team.work();
@@ -486,7 +498,10 @@ fn an_approver_learns_that_the_earlier_stage_has_rolled_the_commit_back() {
         team.work();
         let run = team.only_waiting();
         assert!(!team.approve_overriding(&run, APPROVER), "the approval was given without knowing");
-        team.approve_held(GUARDED, &[ROLLED_BACK]);
+        team.check_held(GUARDED, &[ROLLED_BACK]);
+        assert!(team.approve(&run, APPROVER));
+        team.work();
+        team.check_waits(GUARDED);
     });
 }
 
@@ -494,7 +509,7 @@ fn an_approver_learns_that_the_earlier_stage_has_rolled_the_commit_back() {
 fn an_earlier_stage_that_depends_on_a_later_one_does_not_deadlock() {
     scenario(Stages { estates: &[&[REVIEWED], &[GUARDED]], own_approval: false }, |team| {
         team.change("ada", &[GUARDED, REVIEWED], 3);
-        team.approve_held(GUARDED, &["In reviewed, in an earlier stage, it has not been applied"]);
+        team.approve_held(GUARDED, &["goes ahead of reviewed, which is in an earlier stage"]);
         team.settle();
         assert_eq!(team.first_inputs(), [3, 3, 2]);
     });
@@ -513,28 +528,25 @@ fn a_rejected_and_reverted_change_is_held() {
 }
 
 #[test]
-fn a_rollback_in_the_earlier_stage_counts_until_it_is_undone() {
-    for is_undone in [false, true] {
-        scenario(OWN_APPROVAL, |team| {
-            let before = team.head();
-            team.change("ada", &[GUARDED, OPEN], 3);
-            team.push_own("ada", team.with(GUARDED, 1, 4));
-            let run = team.only_waiting();
-            team.submit(PLANNER, OPEN, json!({"commit": sha(before)}));
-            team.work();
-            assert!(team.approve(&team.waiting_of(OPEN), APPROVER));
-            team.work();
-            assert!(!team.approve(&run, APPROVER), "its commit includes the one that is undone");
-            team.check_held(GUARDED, &[ROLLED_BACK]);
-            if is_undone {
-                team.submit_head(OPEN);
-            }
-            team.push_own("ada", team.with(GUARDED, 1, 5));
-            assert_eq!(team.text(&team.only_waiting()).contains(ROLLED_BACK), !is_undone);
-            team.approve_only();
-            assert_eq!(team.first_inputs()[GUARDED], 3);
-        });
-    }
+fn a_rollback_in_the_earlier_stage_counts_even_if_it_is_undone() {
+    scenario(OWN_APPROVAL, |team| {
+        let before = team.head();
+        team.change("ada", &[GUARDED, OPEN], 3);
+        team.push_own("ada", team.with(GUARDED, 1, 4));
+        let run = team.only_waiting();
+        team.submit(PLANNER, OPEN, json!({"commit": sha(before)}));
+        team.work();
+        assert!(team.approve(&team.waiting_of(OPEN), APPROVER));
+        team.work();
+        assert!(!team.approve(&run, APPROVER), "its commit includes the one that is undone");
+        team.check_held(GUARDED, &[ROLLED_BACK]);
+        team.push_own("ada", team.with(GUARDED, 1, 5));
+        team.check_waits(GUARDED);
+        team.submit_head(OPEN);
+        team.approve_held(OPEN, &["It was rolled back"]);
+        team.approve_held(GUARDED, &[ROLLED_BACK]);
+        assert_eq!(team.first_inputs()[GUARDED], 3);
+    });
 }
 
 #[test]
@@ -579,18 +591,13 @@ fn an_empty_refresh_does_not_pass_a_stage() {
 }
 
 #[test]
-fn a_cancelled_duplicate_does_not_hide_the_run_that_will_apply() {
+fn a_submitted_run_takes_the_place_of_its_push_s_run() {
     scenario(Stages::default(), |team| {
         let commit = team.change("ada", &[GUARDED], 3);
         let pushed = team.only_waiting();
-        team.submit(PLANNER, GUARDED, json!({"ref": "main"}));
-        team.work();
-        let duplicate = team.waiting().into_iter().find(|run| run.run != pushed.run).unwrap();
-        let path = format!("/runs/{}/cancel", duplicate.run);
-        let body = json!({"estate": "guarded"});
-        team.post(PLANNER, &path, &body).unwrap().unwrap();
-        team.work();
-        assert_eq!(team.member(commit, GUARDED)["run"]["run"], pushed.run.as_str());
+        team.submit_head(GUARDED);
+        assert_eq!(team.state(&pushed).status().to_string(), "superseded");
+        assert_eq!(team.member(commit, GUARDED)["run"]["run"], team.only_waiting().run.as_str());
     });
 }
 
@@ -599,8 +606,10 @@ fn an_older_commit_undoes_a_targeted_apply_as_a_rollback() {
     scenario(TWO_STAGES, |team| {
         let older = team.head();
         let before = team.inputs(GUARDED);
-        team.change("ada", &[GUARDED], 3);
-        let push = team.waiting_of(GUARDED);
+        let mut tree = team.tree();
+        tree[GUARDED] = [3, 3];
+        team.push_own("ada", tree);
+        let push = team.only_waiting();
         let targeted = json!({"targets": ["terraform_data.a"]});
         let rollback = json!({"commit": sha(older)});
         for (request, inputs) in [(targeted, [3, before[1]]), (rollback, before)] {

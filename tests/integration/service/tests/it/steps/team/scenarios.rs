@@ -100,12 +100,14 @@ impl Team {
 #[test]
 fn an_upgrade_starts_no_apply_by_itself() {
     scenario(OPEN, |team| {
-        // Simulate an earlier release that lost the webhook of this push, and kept no ledger.
+        // Simulate an earlier release that lost the webhook of this push, and had no order.
         team.push("ada", "ada", team.with(OPEN, 0, 3));
-        let mut ledger = team.records();
-        ledger.retain(|entry| entry.key.as_str().starts_with("~ledger/"));
-        assert!(!ledger.is_empty());
-        for entry in ledger {
+        let mut order = team.records();
+        order.retain(|entry| {
+            ["~ledger/", "~board/"].iter().any(|it| entry.key.as_str().starts_with(it))
+        });
+        assert!(!order.is_empty());
+        for entry in order {
             let delete =
                 async { team.scene.runs_store().await.delete(&entry.key, &entry.version).await };
             process::run(delete).unwrap();
@@ -312,16 +314,8 @@ fn a_reviewed_merge_is_applied_although_every_function_dies() {
         assert_eq!(team.inputs(REVIEWED), [3, 2]);
         let died: BTreeSet<&str> = team.crashes.take().into_keys().map(|(name, _)| name).collect();
         let functions = [
-            "api",
-            "fetch",
-            "preview",
-            "check",
-            "plan",
-            "render",
-            "validate",
-            "apply",
-            "report",
-            "follow_up",
+            "api", "announce", "begin", "fetch", "preview", "check", "render", "plan", "planned",
+            "validate", "apply", "report",
         ];
         assert_eq!(died, functions.into());
     });
@@ -517,7 +511,7 @@ fn the_late_delivery_of_a_submitted_commit_does_not_release_the_estates_downstre
         let push = team.push("ada", "ada", tree);
         team.submit(PLANNER, GUARDED, json!({"ref": "main"}));
         team.step();
-        team.slow = team.machine.at(&Stage::Check).pop().map(|run| run.run.to_string());
+        team.slow = team.machine.at(&Stage::Fetch).pop().map(|run| run.run.to_string());
         assert!(team.slow.is_some());
         team.clock.advance(1);
         team.handle(push);
@@ -529,7 +523,7 @@ fn the_late_delivery_of_a_submitted_commit_does_not_release_the_estates_downstre
 }
 
 #[test]
-fn a_submitted_revert_replaces_an_approved_run_that_has_waited_an_hour_for_its_build() {
+fn a_submitted_revert_follows_an_admitted_run_that_has_waited_an_hour_for_its_build() {
     scenario(OPEN, |team| {
         let original = team.tree();
         let push = team.push("ada", "ada", team.with(OPEN, 0, 7));
@@ -540,9 +534,10 @@ fn a_submitted_revert_replaces_an_approved_run_that_has_waited_an_hour_for_its_b
         team.push("ada", "ada", original);
         team.submit(PLANNER, OPEN, json!({"ref": "main"}));
         team.work();
+        team.check_waits(OPEN);
         team.slow = None;
         team.work();
-        assert_eq!(team.state(&queued).status(), run_model::status::Status::Superseded);
+        assert_eq!(team.state(&queued).status(), run_model::status::Status::Applied);
         assert_eq!(team.inputs(OPEN), original[OPEN]);
     });
 }

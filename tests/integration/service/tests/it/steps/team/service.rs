@@ -5,15 +5,20 @@ use super::super::live::LOG_INTERVAL;
 use super::super::{Scene, scene};
 use super::git::Person;
 use super::host::Host;
-use super::machine::{Machine, Stage};
+use super::machine::Machine;
 use super::process::{self, Crash};
 use engine_model::environment::clock::Clock;
 use engine_model::environment::identifiers::Principal;
 use jiff::Timestamp;
 use run_api::{Api, ApiError, ApiRequest};
+use run_model::board::{self, Board, Task, View};
 use run_model::deployment::HostKind;
+use run_model::placement::Placement;
 use run_model::reference::RunReference;
 use run_model::run::Run;
+use run_model::status::Status;
+use run_store::board::BoardStore;
+use run_store::states::RunStateError;
 use serde_json::Value;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -65,7 +70,7 @@ pub(super) struct Service {
     pub(super) machine: Arc<Machine>,
     pub(super) random: Cell<u64>,
     pub(super) faults: Faults,
-    /// An execution that takes no step for now.
+    /// A run whose executions take no step for now.
     pub(super) slow: Option<String>,
     /// How often each function has died, by its name and subject.
     pub(super) crashes: RefCell<BTreeMap<(&'static str, String), usize>>,
@@ -165,15 +170,72 @@ impl Service {
     }
 
     pub(super) fn state(&self, run: &RunReference) -> Run {
+        self.find(run).unwrap()
+    }
+
+    /// `None` if the board has started the run, and no step has recorded it yet.
+    pub(super) fn find(&self, run: &RunReference) -> Option<Run> {
         let read = async {
             let states = self.scene.environment.run_states().await.unwrap();
             states.read_with_rendering(&run.estate, &run.run).await
         };
-        process::run(read).unwrap()
+        match process::run(read) {
+            Err(RunStateError::Absent { .. }) => None,
+            state => Some(state.unwrap()),
+        }
     }
 
+    async fn board(&self) -> Board {
+        let states = self.scene.environment.run_states().await.unwrap();
+        BoardStore::new(&states).read_or_empty().await.unwrap()
+    }
+
+    /// The unfinished runs that may apply, as the API shows them. A request could start other runs.
+    pub(super) fn open_runs(&self) -> Vec<Run> {
+        process::run(async {
+            let board = self.board().await;
+            let mut runs = Vec::new();
+            if board.open_runs().next().is_none() {
+                return runs;
+            }
+            let states = self.scene.environment.run_states().await.unwrap();
+            let deployment = self.scene.environment.deployment().await.unwrap();
+            let view = View::new(&board);
+            for (estate, id) in board.open_runs() {
+                let mut run = match states.read_with_rendering(estate, id).await {
+                    Err(RunStateError::Absent { .. }) => continue,
+                    run => run.unwrap(),
+                };
+                Placement::new(&view, &deployment, &run.request).unwrap().lay_over(&mut run);
+                runs.push(run);
+            }
+            runs
+        })
+    }
+
+    /// The runs that wait for an approval.
     pub(super) fn waiting(&self) -> Vec<RunReference> {
-        self.machine.at(&Stage::WaitingForApproval)
+        let runs = self.open_runs();
+        let waiting = runs.iter().filter(|run| run.status() == Status::WaitingForApproval);
+        waiting.map(Run::reference).collect()
+    }
+
+    /// The runs that wait for another estate, or for the end of a freeze, and not for a person.
+    pub(super) fn queued(&self) -> Vec<RunReference> {
+        let mut runs = self.open_runs();
+        runs.retain(|run| {
+            run.status() != Status::WaitingForApproval
+                && (run.progress.waiting_for.is_some() || run.progress.is_paused)
+        });
+        runs.iter().map(Run::reference).collect()
+    }
+
+    /// How a run has ended, while its report is outstanding.
+    pub(super) fn unreported_end(&self, run: &RunReference) -> Option<board::Outcome> {
+        process::run(self.board()).jobs().into_iter().find_map(|job| match job.task {
+            Task::Report(outcome) if job.id.run == run.run => Some(outcome),
+            _ => None,
+        })
     }
 
     /// Triggers the scheduled comparison of each branch with its estates' applied commits.

@@ -10,7 +10,6 @@ mod readers;
 
 use super::files::{InputLocation, Layout};
 use super::git::{Commit, ESTATES, GUARDED, OPEN, REVIEWED};
-use super::machine::Stage;
 use super::{Faults, STACK, Setup, Stages, Team};
 use run_model::deployment::HostKind;
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,19 +18,13 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Mutex;
 
 const GATE: Range<u64> = 0..2;
-/// Seeds in which a newer commit is applied while an older one waits for its approval, or plans.
-const OVERTAKEN_ROLLBACKS: [u64; 4] = [134, 189, 740_125, 750_174];
-/// Seeds in which an applied commit's run is superseded, a destroyed estate plans again, the run of
-/// an unrelated commit is skipped, many unrelated commits follow a superseded one, the host lags
-/// behind a webhook, it fails to give a commit's title, a held estate follows an output, and a
-/// rollback is superseded before a follow-up is fetched.
-const MISLEADING_REPORTS: [u64; 8] = [1002, 1004, 1039, 1083, 740_015, 740_136, 770_052, 801_067];
-/// Seeds in which a commit's runs start late or never, because the webhook's handler dies or the
-/// host lags.
-const LOST_RUNS: [u64; 5] = [760_058, 760_133, 760_185, 804_044, 810_185];
-/// Seeds in which a force push returns to a merge, an estate applies a merge queue's push before
-/// another has fetched it, and a review covers a reader's run of a later commit.
-const MERGES: [u64; 3] = [790_010, 802_168, 810_241];
+/// Seeds in which a force push removes an applied commit, or one that was never applied.
+const FORCE_PUSHES: [u64; 4] = [8, 48, 58, 189];
+/// Seeds in which a rollback that waits, or that has nothing to do, keeps an estate from its head.
+const PINS: [u64; 2] = [3, 9];
+/// Seeds in which a plan holds a later stage, a superseded commit turns out to be unrelated, a
+/// superseded run's step fails, a merge queue's push waits, and a renamed estate waits.
+const MISLEADING_REPORTS: [u64; 6] = [13, 14, 18, 33, 34, 43];
 const SOAK: Range<u64> = 0..200;
 const ACTIONS: usize = 5;
 /// The most scheduled checks after the last action that may still start a run.
@@ -51,9 +44,9 @@ const REQUIRED: &[&str] = &[
     "applies of what an earlier stage has never had",
     "applies of what an earlier stage has rolled back",
     "approvals in comments",
-    "behind: blocked",
     "behind: broken",
     "behind: rolled back",
+    "behind: waits for a stuck estate",
     "cancellations",
     "commits that a later run has applied",
     "destroys",
@@ -154,11 +147,13 @@ impl Team {
     }
 
     fn check_quiet(&mut self) {
-        for run in [self.waiting(), self.machine.at(&Stage::WaitingForRun)].concat() {
+        for run in [self.waiting(), self.queued()].concat() {
             assert!(self.is_deployed(&run), "a run of a removed estate still waits: {}", run.run);
         }
         for run in self.waiting() {
-            self.oracle.check_waiting(&self.describe(&run));
+            let run = self.describe(&run);
+            self.oracle.presenting(&run);
+            self.oracle.check_waiting(&run);
         }
         for estate in 0..ESTATES.len() {
             self.check_converged(estate);
@@ -249,7 +244,7 @@ fn seeds() -> Vec<u64> {
         }
         Err(_) if std::env::var_os("PLUMB_TEST_SOAK").is_some() => SOAK.collect(),
         Err(_) => {
-            let found = [&OVERTAKEN_ROLLBACKS[..], &MISLEADING_REPORTS, &LOST_RUNS, &MERGES];
+            let found = [&FORCE_PUSHES[..], &PINS, &MISLEADING_REPORTS];
             GATE.chain(found.concat()).collect()
         }
     }

@@ -1,8 +1,8 @@
 //! When a push that an earlier stage has missed holds a later one, and what ends that hold.
 
 use super::files::{InputLocation, Layout};
-use super::four_rules::{DECLINED, FAILED, ROLLED_BACK, SUPERSEDED};
 use super::git::{BROKEN, Commit, GUARDED, OPEN, REVIEWED, Tree, sha};
+use super::ordering::{DECLINED, FAILED, ROLLED_BACK, SUPERSEDED};
 use super::rollouts::{TWO_STAGES, scenario};
 use super::{APPROVER, MERGER, PLANNER, Stages, Team};
 use serde_json::json;
@@ -206,17 +206,17 @@ fn the_hold_outlasts_a_push_that_restores_the_change() {
 }
 
 #[test]
-fn a_removed_blocker_leaves_a_held_run() {
+fn removing_the_awaited_estate_leaves_a_held_run() {
     scenario(Stages { estates: &[&[GUARDED, REVIEWED], &[OPEN]], own_approval: false }, |team| {
-        let blocked = team.change("ada", &[REVIEWED, OPEN], 3);
+        team.change("ada", &[REVIEWED, OPEN], 3);
         team.reject_only();
-        assert_eq!(team.member(blocked, OPEN)["run"]["code"], "blocked");
+        team.check_waits(OPEN);
         team.oracle.setup.estates.retain(|estate| *estate != REVIEWED);
         team.oracle.setup.stages = TWO_STAGES;
         team.oracle.allow_hold(OPEN);
         team.upload_settings();
         team.check_branch();
-        team.approve_held(OPEN, &["It was blocked by reviewed"]);
+        team.approve_held(OPEN, &["has new settings"]);
         team.check_continued();
     });
 }

@@ -58,7 +58,7 @@ impl Team {
 /// Two resources change. The apply dies after each number of writes, and is stopped before it is
 /// invoked again.
 #[test]
-fn a_stopped_apply_loses_nothing_and_continues_only_if_a_person_asks() {
+fn a_stopped_apply_loses_nothing_and_continues_only_if_a_person_approves() {
     stacker::grow(STACK, || {
         let mut team = Team::new(1, &[GUARDED, REVIEWED, OPEN]);
         team.deploy();
@@ -83,18 +83,18 @@ fn a_stopped_apply_loses_nothing_and_continues_only_if_a_person_asks() {
                 (team.waiting(), team.get("/runs", OPEN)["behind"].clone()),
                 (vec![], json!(1))
             );
+            let has_rest = round % 2 == 1 || team.inputs(OPEN) != tree[OPEN];
             if round % 2 == 0 {
                 let path = format!("/runs/{}/retry", run.run);
                 team.post(PLANNER, &path, &json!({"estate": run.estate})).unwrap().unwrap();
-                team.work();
             } else {
                 tree[OPEN][0] += 1;
                 let push = team.push("bob", "bob", tree);
                 team.deliver(push);
-                team.work();
-                assert_eq!(team.waiting().len(), 1, "a later push needs an approval");
-                team.settle();
             }
+            team.work();
+            assert_eq!(team.waiting().len(), usize::from(has_rest), "the rest needs an approval");
+            team.settle();
             assert_eq!(team.inputs(OPEN), tree[OPEN]);
         }
         assert!(stopped > 0);
@@ -129,7 +129,7 @@ fn a_stop_that_comes_too_late_for_its_run_still_holds_the_rest_of_the_rollout() 
         let commit = team.change("ada", &[GUARDED, REVIEWED, OPEN], 3);
         assert_eq!(team.approve_rollout(commit, APPROVER), ["guarded", "reviewed"]);
         let run = team.next_apply(GUARDED).unwrap();
-        while !team.machine.at(&Stage::Report(Outcome::Applied, None)).contains(&run) {
+        while !team.machine.is_at(&run, &Stage::Report(Outcome::Applied, None)) {
             assert!(team.step());
         }
         team.stop(&run, PLANNER);
@@ -137,7 +137,7 @@ fn a_stop_that_comes_too_late_for_its_run_still_holds_the_rest_of_the_rollout() 
         assert_eq!(team.first_inputs(), [3, 2, 2]);
         team.push_own("bob", team.with(OPEN, 1, 4));
         for estate in [REVIEWED, OPEN] {
-            team.check_held(estate, &["a person stopped its run"]);
+            team.check_held(estate, &["a person rejected or cancelled its run"]);
         }
         assert_eq!(team.inputs(OPEN), [2, 2]);
     });

@@ -6,6 +6,7 @@ use crate::api::{DIGEST, reference};
 use engine_model::environment::clock::{Clock, moment};
 use records::{Method, StoreError};
 use run_model::artifact::digest;
+use run_model::board::PlanResult;
 use run_model::status::Status;
 use run_store::early_plan::EarlyPlan;
 use run_store::keys;
@@ -34,6 +35,7 @@ impl Fleet {
         let plan = EarlyPlan { digest: Some(DIGEST.to_owned()), ..EarlyPlan::default() };
         let mut waiting = json!({});
         for run in self.push("a").await {
+            self.board().plan(&run, PlanResult::Changes).await;
             self.set_status(&run, Status::Fetched).await;
             self.states.record_early_plan(&run.estate, &run.id, &plan).await.unwrap();
             waiting[run.estate.0.as_str()] =

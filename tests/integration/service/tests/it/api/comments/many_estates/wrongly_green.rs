@@ -104,6 +104,7 @@ async fn a_failure_is_written_while_comments_are_unavailable_and_once_more_after
 async fn a_failure_is_written_once_more_if_its_pull_request_is_found_late() {
     let fleet = fleet(GITHUB, 2).await;
     let run = &fleet.push("a").await[0];
+    fleet.board().advance(run, Status::Failed).await;
     fleet.order(run, EventKind::Failed).await;
     fleet.report(run, Status::Failed, Some(1)).await;
     assert!(fails_around_its_comment(&fleet), "{:#?}", fleet.host.requests());

@@ -254,12 +254,9 @@ impl Pipeline {
 
     /// Takes the steps of every run up to its rendered plan.
     fn make_plans(&self) {
-        use Stage::{Check, Fetch, Plan, PlanEarly, Render, RenderEarly};
+        use Stage::{Begin, Fetch, Plan, PlanEarly, Planned};
         let is_planning = |(_, next): &(String, Next)| {
-            matches!(
-                next,
-                Next::Run(_, Fetch | Check | PlanEarly | RenderEarly(_) | Plan | Render(_))
-            )
+            matches!(next, Next::Run(_, Begin | Fetch | PlanEarly | Plan | Planned(_)))
         };
         while let Some((name, next)) = self.machine.ready().into_iter().find(is_planning) {
             self.take_step(&name, &next).ok();

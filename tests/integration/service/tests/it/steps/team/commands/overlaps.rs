@@ -3,8 +3,7 @@
 use super::super::machine::Stage;
 use super::super::{APPROVER, PLANNER};
 use super::{PRODUCTION, Pipeline, STAGING, assert_has, scenario};
-use run_model::reference::{Answer, RunReference};
-use run_model::runner::StepAnswer;
+use run_model::reference::RunReference;
 use run_model::status::Status;
 use serde_json::json;
 
@@ -75,9 +74,9 @@ fn a_running_command_does_not_prevent_an_early_approval() {
 }
 
 #[test]
-fn a_busy_run_notices_a_changed_command() {
+fn a_queued_run_notices_a_changed_command() {
     scenario(&[STAGING], |pipeline| {
-        // The first run fails without a change, so the plan of the second stays valid.
+        // The first run fails without a change, so only the command differs in the next plan.
         pipeline.edit("kill -9 $$", "exit 4");
         for _ in 0..2 {
             let request = json!({"ref": "main", "replace": ["terraform_data.a"]});
@@ -86,24 +85,14 @@ fn a_busy_run_notices_a_changed_command() {
         }
         pipeline.approve_waiting();
         let first = pipeline.until_apply();
-        pipeline.slow = Some(first.run.to_string());
-        while pipeline.machine.at(&Stage::Apply).len() < 2 {
-            let (name, next) = pipeline.choose_step().unwrap();
-            pipeline.take(&name, &next);
-        }
-        pipeline.slow = None;
-        let applying = pipeline.machine.at(&Stage::Apply);
-        let second = applying.iter().find(|run| run.run != first.run).unwrap();
-
+        let [second] = pipeline.queued().try_into().unwrap();
         pipeline.set("migrate", "dies", true);
-        pipeline.during(&first, "migrate", || {
-            let answer = pipeline.apply_with(second, &pipeline.runner(), std::future::pending());
-            assert!(matches!(answer, Some(StepAnswer::Other(Answer::Busy { .. }))), "{answer:?}");
-        });
+        pipeline.plan_during(&first, "migrate");
+        assert_eq!(pipeline.machine.at(&Stage::Apply), [first]);
         pipeline.set("migrate", "dies", false);
         pipeline.edit("migrate starts", "corrected starts");
         pipeline.finish();
         assert_eq!(pipeline.started(), ["migrate"]);
-        assert_eq!(pipeline.state(second).progress.code.as_deref(), Some("stale"));
+        assert_eq!(pipeline.state(&second).status(), Status::WaitingForApproval);
     });
 }

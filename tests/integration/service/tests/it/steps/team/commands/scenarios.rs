@@ -161,16 +161,24 @@ fn a_retry_repeats_only_an_interruption_that_its_run_reported() {
         pipeline.set("migrate", "loses_child", false);
         // This run ends before it could learn of the interruption.
         pipeline.push_input(3);
-        let unaware = pipeline.machine.at(&Stage::Fetch).pop().unwrap();
+        let unaware = pipeline.machine.at(&Stage::Begin).pop().unwrap();
         pipeline.cancel(&unaware, PLANNER);
         pipeline.finish();
         assert_eq!(pipeline.retry_last(), NONE);
-        assert_has(&pipeline.last_log(STAGING), &["was interrupted in it", "cancel this run and"]);
+        assert_has(
+            &pipeline.last_log(STAGING),
+            &["was interrupted in it", "Check what it has done"],
+        );
 
         let held = pipeline.last_run(STAGING);
         pipeline.cancel(&held, PLANNER);
         pipeline.finish();
-        assert_eq!(pipeline.retry_last(), ALL);
+        assert_eq!(pipeline.retry_last(), NONE);
+        let log = pipeline.last_log(STAGING);
+        assert!(log.contains("rejected or cancelled") && !log.contains("Check what"), "{log}");
+        pipeline.approve_waiting();
+        pipeline.finish();
+        assert_eq!(pipeline.started(), ALL);
     });
 }
 
@@ -309,12 +317,15 @@ fn a_stop_lets_the_running_command_finish() {
         assert_eq!(answer, Some(StepAnswer::Other(stopped)));
         assert!(pipeline.take_log().ends_with("purge ends\n"));
         pipeline.finish();
-        assert_eq!(pipeline.retry_last(), ["smoke"]);
+        assert_eq!(pipeline.retry_last(), NONE);
+        pipeline.approve_waiting();
+        pipeline.finish();
+        assert_eq!(pipeline.started(), ["smoke"]);
     });
 }
 
 #[test]
-fn a_stale_plan_runs_no_command() {
+fn a_targeted_run_waits_for_an_apply_and_its_commands() {
     scenario(&[STAGING], |pipeline| {
         pipeline.push_input(2);
         let run = pipeline.until_apply();
@@ -322,12 +333,11 @@ fn a_stale_plan_runs_no_command() {
         let options = json!({"targets": ["terraform_data.a"], "destroy": true});
         pipeline.submit(PLANNER, STAGING, options);
         pipeline.finish();
-        pipeline.approve_waiting();
+        assert_eq!((pipeline.waiting(), pipeline.queued().len()), (vec![], 1));
+        pipeline.slow = None;
         pipeline.finish();
-        assert_eq!(pipeline.machine.at(&Stage::Apply), std::slice::from_ref(&run));
-        let answer = pipeline.apply_with(&run, &pipeline.runner(), pending());
-        assert_eq!(answer, Some(StepAnswer::Other(Answer::Rejected { run, code: "stale".into() })));
-        assert_eq!(pipeline.started(), NONE);
+        assert_eq!(pipeline.started(), ALL);
+        assert_eq!((pipeline.applied(STAGING), pipeline.waiting().len()), (2, 1));
     });
 }
 

@@ -127,9 +127,9 @@ impl Search {
                     }
                     self.observe(run);
                 }
-                Next::Run(run, Stage::Report(Outcome::Waiting, _)) => {
-                    self.check_hold(run);
+                Next::Run(run, Stage::Planned(_)) => {
                     self.pipeline.take(&name, &next);
+                    self.check_hold(run);
                 }
                 Next::Run(run, Stage::Report(Outcome::Applied | Outcome::Planned, _)) => {
                     self.check_success(run);

@@ -6,6 +6,7 @@ use super::super::machine::Stage;
 use super::World;
 use super::content::{Module, Push};
 use super::edits::PASSING_FAILURE;
+use super::observation::Point;
 use super::oracle::Violation;
 use super::variant::{Estate, LAYERS, STAGING};
 
@@ -105,10 +106,10 @@ impl World {
                 self.decline(&self.one_of(&self.service.waiting()).unwrap(), "reject")
             }
             Action::Cancel => {
-                let stages = [Stage::WaitingForApproval, Stage::WaitingForRun, Stage::Plan];
-                self.decline_at(&self.one_of(&stages).unwrap(), "cancel");
+                let points = [Point::Waiting, Point::Queued, Point::Step(Stage::Plan)];
+                self.decline_at(&self.one_of(&points).unwrap(), "cancel");
             }
-            Action::Stop => self.decline_at(&Stage::Apply, "stop"),
+            Action::Stop => self.decline_at(&Point::Step(Stage::Apply), "stop"),
             Action::Retry => self.retry_last(),
             Action::Submit => self.submit_head(self.one_of(&self.variant.estates()).unwrap()),
             Action::RollBack => {
@@ -121,12 +122,12 @@ impl World {
         }
     }
 
-    /// Declines a run at a stage. If none gets there, a push starts more.
-    fn decline_at(&mut self, stage: &Stage, verb: &str) {
-        let mut run = self.work_until(stage);
+    /// Declines a run at a point. If none gets there, a push starts more.
+    fn decline_at(&mut self, point: &Point, verb: &str) {
+        let mut run = self.work_until(point);
         if run.is_none() {
             self.push_change(false);
-            run = self.work_until(stage);
+            run = self.work_until(point);
         }
         if let Some(run) = run {
             self.decline(&run, verb);
@@ -150,8 +151,8 @@ impl World {
         } else {
             self.push_change(false);
         }
-        let stages = [Stage::Fetch, Stage::Check, Stage::Apply, Stage::Apply, Stage::FollowUp];
-        self.work_until(&self.one_of(&stages).unwrap());
+        let stages = [Stage::Begin, Stage::Fetch, Stage::Plan, Stage::Apply, Stage::Apply];
+        self.work_until(&Point::Step(self.one_of(&stages).unwrap()));
         let downtime = if self.one_in(2) {
             self.oracle.count("outages of the host");
             Downtime::ServerError

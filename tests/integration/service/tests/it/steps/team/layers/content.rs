@@ -104,10 +104,6 @@ impl Content {
         self.changes_of(estate).into_iter().map(|(push, ..)| push).collect()
     }
 
-    pub(super) fn has_syntax_error(&self, estate: Estate) -> bool {
-        self.changes_of(estate).iter().any(|(.., change)| change.defect == Some(Defect::Syntax))
-    }
-
     /// The push and module of each broken change.
     pub(super) fn broken(&self) -> Vec<(Push, Module)> {
         self.changes.iter().filter(|(_, change)| change.is_broken()).map(|(key, _)| *key).collect()

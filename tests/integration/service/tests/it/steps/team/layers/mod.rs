@@ -21,7 +21,7 @@ use content::Content;
 use oracle::{Oracle, Run, Violation};
 use run_model::deployment::HostKind;
 use run_model::reference::RunReference;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use variant::Variant;
 
 struct World {
@@ -30,8 +30,8 @@ struct World {
     oracle: Oracle,
     /// The runs whose commit is known, by their IDs.
     runs: BTreeMap<String, Run>,
-    /// The IDs of the runs that have been fetched.
-    fetched: BTreeSet<String>,
+    /// The runs whose last plan was empty, and that have not ended.
+    empty_plans: Vec<RunReference>,
     /// The runs that have failed or were declined, and that nobody has retried.
     unsuccessful: Vec<RunReference>,
     /// The first violation of each kind.
@@ -54,7 +54,7 @@ impl World {
             oracle: Oracle::new(&variant),
             variant,
             runs: BTreeMap::new(),
-            fetched: BTreeSet::new(),
+            empty_plans: Vec::new(),
             unsuccessful: Vec::new(),
             violations: BTreeMap::new(),
         }

@@ -1,13 +1,18 @@
 //! Brings the world to rest, and then to the head of its branch.
 
-use super::super::machine::{Next, Stage};
 use super::super::service::Faults;
 use super::World;
 use super::oracle::{Run, Violation, Waiting};
+use run_model::reference::RunReference;
 use std::collections::BTreeSet;
 
 /// The most rounds of scheduled checks that may still start a run.
 const MAX_CHECKS: usize = 5;
+
+/// A run can ask for an approval again, with a new plan.
+fn attempt(run: &RunReference) -> Option<String> {
+    Some(run.plan.as_ref()?.plan_digest.clone())
+}
 
 impl World {
     /// Approves the waiting runs that `is_wanted` accepts, in any order and with no override, until
@@ -18,27 +23,22 @@ impl World {
             let mut candidates = Vec::new();
             for reference in self.service.waiting() {
                 let run = self.describe(&reference).unwrap();
-                if !tried.contains(&reference.run) && is_wanted(self, &run) {
+                if !tried.contains(&attempt(&reference)) && is_wanted(self, &run) {
                     candidates.push(reference);
                 }
             }
             let Some(reference) = self.one_of(&candidates) else { return };
             self.approve(&reference, false);
-            tried.insert(reference.run);
+            tried.insert(attempt(&reference));
             self.work();
         }
     }
 
-    /// Lets the waits time out and the branch be checked, until that starts nothing.
+    /// Lets the scheduled check run, until that starts nothing.
     fn run_schedules(&mut self) {
         for _ in 0..MAX_CHECKS {
             let executions = self.service.machine.names().len();
-            // This also outlasts the pause before an interrupted run is repeated.
-            self.service.clock.advance(60 * 60);
-            for run in self.service.machine.at(&Stage::WaitingForRun) {
-                let name = run.run.to_string();
-                self.service.machine.set(&name, Next::Run(Box::new(run), Stage::Check));
-            }
+            self.service.clock.advance(5 * 60);
             self.service.restart();
             self.work();
             if self.service.machine.names().len() == executions + 1 {
@@ -48,8 +48,8 @@ impl World {
         panic!("every scheduled check starts more work");
     }
 
-    fn runs_at(&mut self, stage: &Stage) -> Vec<Run> {
-        self.service.machine.at(stage).iter().filter_map(|run| self.describe(run)).collect()
+    fn describe_all(&mut self, runs: &[RunReference]) -> Vec<Run> {
+        runs.iter().filter_map(|run| self.describe(run)).collect()
     }
 
     /// Ends the faults, and checks the estates once nothing more happens by itself.
@@ -59,8 +59,8 @@ impl World {
         self.work();
         self.run_schedules();
         let waiting = Waiting {
-            for_approval: self.runs_at(&Stage::WaitingForApproval),
-            for_run: self.runs_at(&Stage::WaitingForRun),
+            for_approval: self.describe_all(&self.service.waiting()),
+            for_run: self.describe_all(&self.service.queued()),
         };
         self.oracle.check_rest(&waiting);
     }

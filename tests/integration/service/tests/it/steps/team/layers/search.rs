@@ -17,7 +17,6 @@ const ACTIONS: usize = 5;
 /// The situations that some seed of a soak must reach.
 const REQUIRED: &[&str] = &[
     "actions while runs are in flight",
-    "blocked estates that need no person",
     "cancellations",
     "changed outputs that are applied without a person",
     "early approvals",
@@ -31,6 +30,7 @@ const REQUIRED: &[&str] = &[
     "lost webhooks",
     "outages of the host",
     "pushes that a frozen estate misses",
+    "queued runs that need no person",
     "recoveries by submitting the head",
     "rejections",
     "retries",

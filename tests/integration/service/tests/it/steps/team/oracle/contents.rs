@@ -26,7 +26,7 @@ pub(super) struct Contents {
 #[derive(Clone, Copy)]
 pub(in super::super) struct Upstream {
     /// One of them is behind.
-    pub(in super::super) may_be_blocked: bool,
+    pub(in super::super) is_behind: bool,
     /// One of them waits for an approval.
     pub(in super::super) may_wait: bool,
 }
@@ -134,7 +134,10 @@ impl Oracle {
         }
         let runs = list["runs"].as_array().unwrap();
         let situation = runs.iter().find_map(|run| self.why_behind(git, estate, run, upstream));
-        let Some(situation) = situation else {
+        // A rollback pins its commit, even while it waits or if it has nothing to do.
+        let is_pinned = history.rollback_request == Some(head_inputs)
+            && list["hold"].to_string().contains("rolled back");
+        let Some(situation) = situation.or(is_pinned.then_some("behind: rolled back")) else {
             panic!(
                 "an estate is behind its branch, and no run says why: {name} has {real:?}, not {head_inputs:?}"
             )
@@ -162,16 +165,21 @@ impl Oracle {
                 (history.contents.rolled_back_from == Some(head_content), "behind: rolled back")
             }
             // Only the plan of this run will show that the later commits concern the estate.
-            "fetched" if !is_of_head => {
+            "fetched" | "planned" if !is_of_head => {
                 let later = git.edits(estate, position(run["commit"]["sha"].as_str()?), git.head);
                 let is_unknown = later.iter().all(|commit| history.knowledge.is_doubtful(*commit));
-                (is_unknown && upstream.may_wait, "behind: waits for another estate")
+                (
+                    is_unknown && (upstream.may_wait || upstream.is_behind),
+                    "behind: waits for another estate",
+                )
             }
             _ if !is_of_head => return None,
             _ if is_among(&history.stopped) => (true, "behind: stopped"),
             "waiting_for_approval" => (true, "behind: waits for an approval"),
-            "fetched" => (upstream.may_wait, "behind: waits for another estate"),
-            "failed" if run["code"] == "blocked" => (upstream.may_be_blocked, "behind: blocked"),
+            "fetched" | "planned" if upstream.may_wait => {
+                (true, "behind: waits for another estate")
+            }
+            "fetched" | "planned" => (upstream.is_behind, "behind: waits for a stuck estate"),
             "failed" => (head_content.contains(&BROKEN), "behind: broken"),
             "cancelled" => (is_among(&history.rejected), "behind: cancelled"),
             "declined" => (is_among(&history.rejected), "behind: rejected"),

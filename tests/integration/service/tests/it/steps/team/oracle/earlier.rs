@@ -113,7 +113,10 @@ impl Oracle {
     /// Whether an earlier stage may hold a run without any setback, because it cannot be awaited.
     pub(super) fn has_dependent_stage(&self, run: &Run) -> bool {
         let git = &self.host.lock().git;
-        self.setup.earlier(run.estate).into_iter().any(|other| depends_on(git, other, run.estate))
+        let earlier = self.setup.earlier(run.estate);
+        let mut staged = self.setup.stages.estates.concat();
+        staged.retain(|estate| !earlier.contains(estate));
+        earlier.iter().any(|other| staged.iter().any(|later| depends_on(git, *other, *later)))
     }
 
     fn add_setback(&mut self, run: &Run, commit: usize, problem: Problem, until: usize) {
@@ -167,22 +170,30 @@ impl Oracle {
                 self.add_setback(run, commit, problem, end);
             }
         }
-        let history = &self.estates[estate];
-        let mut commits = git.added(self.runs[&run.id].fetched_after, run.commit);
-        commits.retain(|commit| history.knowledge.may_affect(git, estate, *commit));
-        let may_supersede =
-            commits.len() > 1 || git.has_upstream(estate) || history.has_left_branch;
         let is_at_head = git.edits(estate, run.commit, git.head).is_empty();
         drop(hosted);
-        if may_supersede {
-            self.allow_later_holds(estate, problem);
-        }
+        self.allow_superseded_holds(run);
         // The pushes reach some of the later estates only now, through changed outputs.
         for later in self.estates[estate].setbacks.may_hold.clone() {
             self.allow_inherited_hold(later);
         }
         if is_at_head {
             self.estates[estate].setbacks.may_hold.clear();
+        }
+    }
+
+    /// The plan of several pushes may hold later stages, as one may have taken another back.
+    pub(super) fn allow_superseded_holds(&mut self, run: &Run) {
+        let hosted = self.host.lock();
+        let git = &hosted.git;
+        let history = &self.estates[run.estate];
+        let mut commits = git.added(self.runs[&run.id].fetched_after, run.commit);
+        commits.retain(|commit| history.knowledge.may_affect(git, run.estate, *commit));
+        let may_supersede =
+            commits.len() > 1 || git.has_upstream(run.estate) || history.has_left_branch;
+        drop(hosted);
+        if may_supersede {
+            self.allow_later_holds(run.estate, Problem::Replaced);
         }
     }
 
@@ -227,9 +238,8 @@ impl Oracle {
                 if !holds {
                     continue;
                 }
-                let is_requested = run.is_requested && history.started > known;
                 assert!(
-                    is_approved || (is_requested && !is_in_stage),
+                    is_approved,
                     "a run is applied without a person after a setback in {name}: {setback:?}, \
                      {run:?}"
                 );
@@ -264,7 +274,7 @@ impl Oracle {
     }
 
     /// Asserts that only a submitted run with an override goes past a stage. A stage that depends
-    /// on the run's estate cannot go first, so an approval is enough.
+    /// on a later one cannot go first, so an approval is enough.
     pub(super) fn check_stages(&mut self, run: &Run, is_approved: bool) {
         if !self.is_ahead(run) {
             return;
@@ -278,7 +288,7 @@ impl Oracle {
         self.count("overrides");
     }
 
-    /// Whether a person has submitted a run, and an earlier stage may lack one of its pushes.
+    /// Whether a person has submitted a run, and an estate before it may lack one of its pushes.
     pub(in super::super) fn may_need_override(&self, run: &Run) -> bool {
         let git = &self.host.lock().git;
         let unapplied_pushes = |estate: usize, end: usize| -> BTreeSet<usize> {
@@ -296,7 +306,12 @@ impl Oracle {
                 || self.estates[estate].knowledge.applied == 0
                 || !unapplied_pushes(estate, git.head).is_disjoint(&pushes)
         };
-        run.is_requested && self.setup.earlier(run.estate).into_iter().any(may_lack)
+        let earlier = self.setup.earlier(run.estate);
+        let is_before = |other: &usize| {
+            let mut followers = earlier.iter().chain([&run.estate]);
+            earlier.contains(other) || followers.any(|estate| depends_on(git, *estate, *other))
+        };
+        run.is_requested && (0..ESTATES.len()).filter(is_before).any(may_lack)
     }
 
     pub(in super::super) fn refused_without_override(&self, run: &Run) {

@@ -8,10 +8,12 @@ use std::collections::BTreeSet;
 /// A decision that is sure to hold an estate.
 struct Decision {
     verb: &'static str,
-    /// A request or an approval from before this moment does not overrule it.
+    /// An approval from before this moment does not overrule it.
     made: Moment,
     /// It does not affect a run that was allowed to plan before this moment.
     effective: Moment,
+    /// It affects only the runs that bring an edit, unless the estate was destroyed.
+    affects_all_runs: bool,
     /// The estate's inputs at each commit that may have counted as the head since.
     heads: BTreeSet<Inputs>,
 }
@@ -94,10 +96,11 @@ impl Oracle {
         let applies_branch = run.is_full
             && (!run.is_requested || run.commit == git.head)
             && !self.rewritten.contains(&run.commit)
-            && !git.contains(history.applied, run.commit);
+            && !git.edits(run.estate, history.applied, run.commit).is_empty();
         if applies_branch {
             let heads = [run.commit, git.head].map(|commit| git.tree(commit)[run.estate]).into();
-            history.holds.decision = Some(Decision { verb, made, effective: made, heads });
+            history.holds.decision =
+                Some(Decision { verb, made, effective: made, affects_all_runs: false, heads });
         }
     }
 
@@ -107,26 +110,28 @@ impl Oracle {
         let effective = self.tick();
         let git = &self.host.lock().git;
         let heads = [git.tree(git.head)[run.estate]].into();
-        self.estates[run.estate].holds.decision =
-            Some(Decision { verb, made: started_at, effective, heads });
+        self.estates[run.estate].holds.decision = Some(Decision {
+            verb,
+            made: started_at,
+            effective,
+            affects_all_runs: run.is_destroy,
+            heads,
+        });
     }
 
-    /// Asserts that a held estate applies only what a person has since approved or requested.
+    /// Asserts that a held estate applies only what a person has since approved.
     pub(super) fn check_hold(&mut self, run: &Run, is_approved: bool) {
         let Some(decision) = &self.estates[run.estate].holds.decision else { return };
         let history = &self.runs[&run.id];
-        if history.admitted < decision.effective {
+        let applied = self.estates[run.estate].applied;
+        let brings_edit = !self.host.lock().git.edits(run.estate, applied, run.commit).is_empty();
+        if history.admitted < decision.effective || !(brings_edit || decision.affects_all_runs) {
             return;
         }
-        let is_decided = (is_approved && history.approved > decision.made)
-            || (run.is_requested && history.started > decision.made);
+        let is_decided = is_approved && history.approved > decision.made;
         let verb = decision.verb;
         assert!(is_decided, "what a person has {verb} is applied without a person: {run:?}");
-        self.count(if run.is_requested {
-            "held runs that are requested"
-        } else {
-            "held runs that are approved"
-        });
+        self.count("held runs that are approved");
     }
 
     /// A run of the whole estate was applied or was empty. That ends a hold if it is at the head.

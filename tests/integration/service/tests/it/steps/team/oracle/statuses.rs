@@ -3,16 +3,16 @@
 use super::super::files::estate_named;
 use super::super::git::{ESTATES, Git, position};
 use super::{Oracle, Run};
-use run_model::codes::{BLOCKED, SUPERSEDED};
+use run_model::codes::SUPERSEDED;
 use run_model::reference::Outcome;
 use std::collections::BTreeSet;
 
 /// How an estate's full runs have ended, by their commits.
 #[derive(Default)]
 pub(super) struct Endings {
-    /// Whether the estate was renamed, so that its runs had two ledgers.
+    /// Whether the estate was renamed, so that its runs had two names.
     pub(super) is_uncertain: bool,
-    /// A run was superseded or blocked.
+    /// A run was superseded.
     passed_over: BTreeSet<usize>,
     /// A run has failed, or a person has ended it.
     unsuccessful: BTreeSet<usize>,
@@ -36,8 +36,7 @@ impl Oracle {
             && self.host.lock().git.contains(history.applied, run.commit)
             && !history.settled.contains(&run.commit);
         let endings = &mut history.endings;
-        let is_passed_over =
-            outcome == Outcome::Superseded || matches!(code, Some(BLOCKED | SUPERSEDED));
+        let is_passed_over = outcome == Outcome::Superseded || code == Some(SUPERSEDED);
         if is_passed_over && !is_rollback {
             endings.passed_over.insert(run.commit);
         } else {

@@ -4,7 +4,7 @@ use super::super::git::{GUARDED, Git, Person};
 use super::super::host::Hosted;
 use super::earlier::Problem;
 use super::{Oracle, Run};
-use run_model::codes::{BLOCKED, SUPERSEDED};
+use run_model::codes::{SUPERSEDED, UNAVAILABLE};
 use run_model::reference::Outcome;
 use std::collections::BTreeSet;
 
@@ -63,11 +63,18 @@ impl Oracle {
         }
     }
 
+    /// Other runs may be held before this one is reported.
+    pub(in super::super) fn plan_failed(&mut self, run: &Run) {
+        self.allow_later_holds(run.estate, Problem::Failed);
+    }
+
     /// A run has ended without success.
     pub(in super::super) fn failed(&mut self, run: &Run, outcome: Outcome, code: Option<&str>) {
         self.ended_without_success(run, outcome, code);
         match outcome {
-            Outcome::Failed if matches!(code, Some(BLOCKED | SUPERSEDED)) => {}
+            Outcome::Failed if code == Some(SUPERSEDED) => {}
+            // The next attempt follows by itself.
+            Outcome::Failed if code == Some(UNAVAILABLE) => {}
             Outcome::Failed => self.set_back(run, Problem::Failed),
             Outcome::Rejected | Outcome::TimedOut => {
                 self.allow_later_holds(run.estate, Problem::Failed)

@@ -193,10 +193,10 @@ impl Team {
         self.send(event);
     }
 
-    /// Pushes a change, and reverts it while its run is about to validate or apply.
+    /// Pushes a change, and reverts it while its run is about to plan or apply.
     fn revert_during_apply(&mut self, estate: usize) {
         let tree = self.tree();
-        let stage = if self.pick(3) == 0 { Stage::Validate } else { Stage::Apply };
+        let stage = if self.pick(3) == 0 { Stage::Plan } else { Stage::Apply };
         self.push_directly(self.edit(tree, estate));
         for _ in 0..30 {
             let run = self

@@ -20,19 +20,17 @@ impl Team {
         self.pass_time(12);
     }
 
-    fn run_at(&self, stage: &Stage, estate: usize) -> Option<RunReference> {
-        self.machine
-            .at(stage)
-            .into_iter()
+    fn run_among(&self, runs: Vec<RunReference>, estate: usize) -> Option<RunReference> {
+        runs.into_iter()
             .find(|run| self.is_deployed(run) && estate_named(run.estate.0.as_str()) == estate)
     }
 
     /// Pushes a change, and rejects or cancels its run when that waits or is about to apply.
     pub(super) fn decline_change(&mut self, estate: usize) {
         self.push_directly(self.edit(self.tree(), estate));
-        let stages = [Stage::WaitingForApproval, Stage::WaitingForRun, Stage::Apply];
         for _ in 0..40 {
-            if let Some(run) = stages.iter().find_map(|stage| self.run_at(stage, estate)) {
+            let runs = [self.waiting(), self.queued(), self.machine.at(&Stage::Apply)].concat();
+            if let Some(run) = self.run_among(runs, estate) {
                 if self.waiting().contains(&run) && self.pick(2) == 0 {
                     self.reject(&run, APPROVER);
                 } else {
@@ -113,9 +111,7 @@ impl Team {
 
     fn approve_runs_of(&mut self, estate: usize) {
         self.work();
-        while self
-            .run_at(&Stage::WaitingForApproval, estate)
-            .is_some_and(|run| self.approve(&run, APPROVER))
+        while self.run_among(self.waiting(), estate).is_some_and(|run| self.approve(&run, APPROVER))
         {
             self.work();
         }

@@ -26,7 +26,7 @@ impl Oracle {
 
     pub(super) fn note_trouble_in_staging(&mut self, ending: Ending) {
         let mut unsettled = self.excuses.settled + 1..=self.head();
-        if ending == Ending::NotFetched || unsettled.any(|commit| self.changes_production(commit)) {
+        if unsettled.any(|commit| self.changes_production(commit)) {
             self.excuses.has_trouble_in_staging = true;
         } else if ending == Ending::Failed {
             self.excuses.has_failure_of_staging_alone = true;
@@ -62,8 +62,8 @@ impl Oracle {
                 self.count("runs in production after a failure of staging alone");
             }
         }
-        if self.setback(run.estate) == Some(Ending::Blocked) {
-            self.count("blocked estates that need no person");
+        if self.run(run).was_queued {
+            self.count("queued runs that need no person");
         }
         if waits {
             self.report(Violation::NeedlessApproval, format!("{run:?} waits for an approval"));

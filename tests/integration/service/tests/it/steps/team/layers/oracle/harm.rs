@@ -127,9 +127,7 @@ impl Oracle {
             // An estate that has already applied the push is not held for another's sake.
             let since = if objection.estate == run.estate { objection.moment } else { 0 };
             let has_passed = self.estates[&run.estate].has_passed(push, since);
-            let is_requested =
-                objection.estate.stage == run.estate.stage && history.requested > objection.moment;
-            if !(is_too_late || is_withdrawn || has_passed || is_requested) {
+            if !(is_too_late || is_withdrawn || has_passed) {
                 open.push((violation, objection.estate));
             }
         }
@@ -157,7 +155,7 @@ impl Oracle {
         let mut unfinished = Vec::new();
         for (estate, history) in self.estates.range(..run.estate) {
             let is_passed_by_request = estate.stage == run.estate.stage && own.submitted >= push;
-            if is_passed_by_request || self.was_frozen_since(*estate, push) {
+            if is_passed_by_request {
                 continue;
             }
             if self.has_part(*estate, push) && !history.has_passed(push, 0) {
@@ -189,10 +187,7 @@ impl Oracle {
         }
         let mut skipped = Vec::new();
         for (estate, history) in self.estates.iter().filter(|(estate, _)| estate.stage == STAGING) {
-            if !self.has_part(*estate, push)
-                || history.ever_own.contains(&push)
-                || self.was_frozen_since(*estate, push)
-            {
+            if !self.has_part(*estate, push) || history.ever_own.contains(&push) {
                 continue;
             }
             let lacks_push =
@@ -214,10 +209,6 @@ impl Oracle {
     /// The last push that may count as one with this one.
     fn end_of_push(&self, push: Push) -> Push {
         self.examined.range(push..).next().copied().unwrap_or(self.head())
-    }
-
-    fn was_frozen_since(&self, estate: Estate, push: Push) -> bool {
-        self.frozen == Some(estate) || self.estates[&estate].thawed > self.pushed[push]
     }
 
     /// A run for changed outputs has replaced another run.

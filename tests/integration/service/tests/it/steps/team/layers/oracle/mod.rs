@@ -1,6 +1,6 @@
 //! The test's own record of the commits, the estates' objects, and what people did and saw.
 //!
-//! It reads no ledger, hold or approval of the deployment. [`harm`] checks what is applied,
+//! It reads no board, hold or approval of the deployment. [`harm`] checks what is applied,
 //! [`clicks`] what people are asked, and [`staleness`] what is left undone.
 
 mod clicks;
@@ -31,11 +31,9 @@ pub(super) struct Run {
 /// How a run has ended without success.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Ending {
-    /// Its plan or apply has failed, or an outage has ended it.
     Failed,
-    /// The host has failed before the run had its commit.
-    NotFetched,
-    Blocked,
+    /// An outage has ended it, so that it is repeated.
+    Outage,
     Declined,
     /// Another run has replaced it, or has made its plan stale.
     Replaced,
@@ -43,10 +41,12 @@ pub(super) enum Ending {
 
 #[derive(Clone, Default)]
 struct RunHistory {
-    /// When a person submitted or retried it, or the stale run that it repeats.
+    /// When a person submitted or retried it, or the run that it repeats.
     requested: Moment,
     /// When it was last allowed to plan.
     admitted: Moment,
+    /// Whether it has waited for another estate.
+    was_queued: bool,
     /// Whether a person has approved its final plan.
     is_approved: bool,
 }
@@ -73,12 +73,14 @@ struct EstateHistory {
     /// When each push in its output appeared there.
     exported_since: BTreeMap<Push, Moment>,
     successes: Vec<Success>,
-    /// The runs that have failed, or were blocked or declined, and that no success has made up for.
+    /// The runs that have failed, or were declined, and that no success has made up for.
     setbacks: Vec<Setback>,
     /// The commits to which people have asked to roll it back.
     rollback_targets: Pushes,
     /// Whether its last success was a rollback.
     is_rolled_back: bool,
+    /// When a person last submitted or retried a run.
+    requested: Moment,
     /// The newest commit that a person has submitted.
     submitted: Push,
     /// When its last freeze ended.
@@ -99,8 +101,7 @@ impl EstateHistory {
 pub(super) struct Oracle {
     variant: Variant,
     commits: Vec<Content>,
-    pushed: Vec<Moment>,
-    /// The commits that a run has fetched while they were the head. Any other push may count as one
+    /// The commits whose run has begun while they were the head. Any other push may count as one
     /// with the next.
     examined: Pushes,
     estates: BTreeMap<Estate, EstateHistory>,
@@ -120,7 +121,6 @@ impl Oracle {
         Oracle {
             variant: variant.clone(),
             commits: vec![Content::default()],
-            pushed: vec![0],
             examined: Pushes::new(),
             estates: variant.estates().into_iter().map(history).collect(),
             runs: BTreeMap::new(),
@@ -196,14 +196,13 @@ impl Oracle {
     }
 
     pub(super) fn pushed(&mut self, content: Content) {
-        let now = self.tick();
         self.commits.push(content);
-        self.pushed.push(now);
     }
 
     /// A person has submitted or retried a run.
     pub(super) fn requested(&mut self, id: &str, estate: Estate) {
         self.run_mut(id).requested = self.tick();
+        self.estate_mut(estate).requested = self.now;
         self.estate_mut(estate).submitted = self.head();
     }
 
@@ -212,22 +211,33 @@ impl Oracle {
         self.excuses.has_intervention = true;
     }
 
-    /// A run repeats one whose plan was stale.
-    pub(super) fn repeats(&mut self, run: &Run, stale: &str) {
-        self.run_mut(&run.id).requested = self.run_mut(stale).requested;
+    /// A run repeats a requested one, whose plan was stale or that an outage has ended.
+    pub(super) fn repeats_request(&mut self, run: &Run) {
+        self.run_mut(&run.id).requested = self.estates[&run.estate].requested;
     }
 
-    pub(super) fn fetched(&mut self, run: &Run) {
+    pub(super) fn begun(&mut self, run: &Run) {
         if run.commit == self.head() && !self.is_requested(run) {
             self.examined.insert(run.commit);
         }
+        if self.is_requested(run) && run.commit < self.head() {
+            // A request for an older commit may count as a rollback.
+            self.excuses.has_intervention = true;
+        }
+    }
+
+    pub(super) fn queued(&mut self, run: &Run) {
+        self.run_mut(&run.id).was_queued = true;
     }
 
     pub(super) fn admitted(&mut self, run: &Run) {
         self.run_mut(&run.id).admitted = self.tick();
-        if self.is_requested(run) && run.commit < self.head() {
-            // A request for an older commit may count as a rollback.
-            self.excuses.has_intervention = true;
+    }
+
+    pub(super) fn plan_failed(&mut self, run: &Run) {
+        self.count("failed plans");
+        if run.estate.stage == STAGING {
+            self.note_trouble_in_staging(Ending::Failed);
         }
     }
 
@@ -274,7 +284,7 @@ impl Oracle {
 
     /// A run has applied its plan, or has planned and has nothing to apply.
     pub(super) fn completed(&mut self, run: &Run) {
-        // A frozen estate applies nothing, and another run may have overtaken this one.
+        // Another run may have changed the estate since.
         if !self.has_files_of(run.estate, run.commit) {
             return;
         }
@@ -304,7 +314,7 @@ impl Oracle {
         if run.estate.stage == STAGING {
             self.note_trouble_in_staging(ending);
         }
-        if ending != Ending::Replaced {
+        if matches!(ending, Ending::Failed | Ending::Declined) {
             self.add_setback(run, ending);
         }
         if ending == Ending::Failed && run.estate.stage == STAGING {

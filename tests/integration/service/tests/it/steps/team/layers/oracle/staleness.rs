@@ -42,12 +42,12 @@ impl Oracle {
                 if !is_explained {
                     self.check_not_stale(estate);
                 }
-            } else if !is_explained {
+            } else {
                 let missed = self.missing(estate, self.head(), self.now + 1);
                 if !missed.is_empty() {
                     self.count("pushes that a frozen estate misses");
                 }
-                // Every apply after the freeze needs a person, even one of the same commit.
+                // Every apply of these pushes needs a person, even one of the same commit.
                 self.object(estate, Reason::Frozen, &missed, 0);
             }
         }
@@ -74,15 +74,11 @@ impl Oracle {
     }
 
     fn check_not_stuck(&mut self, estate: Estate, waiting: &Waiting) {
-        let is_held_up = if waiting.includes(estate) {
-            waiting.for_approval.iter().all(|run| run.estate != estate)
-        } else {
-            self.setback(estate) == Some(Ending::Blocked)
-        };
+        let is_held_up = waiting.for_run.iter().any(|run| run.estate == estate);
         let is_done = |other: &Estate| self.is_up_to_date(*other) && !waiting.includes(*other);
         let is_free = self.estates.range(..estate).all(|(other, _)| is_done(other));
         if is_held_up && is_free && !self.matches(estate, self.head()) {
-            self.report_mismatch(Violation::StaysBlocked, estate, self.head());
+            self.report_mismatch(Violation::StaysQueued, estate, self.head());
         }
     }
 

@@ -22,8 +22,8 @@ pub(in super::super) enum Violation {
     SilentlyBehindBranch,
     SilentlyBehindOutput,
     SilentlyBehindAfterFreeze,
-    /// A run is blocked or waits, although every estate before it is up to date.
-    StaysBlocked,
+    /// A run waits, although every estate before it is up to date.
+    StaysQueued,
     FreezeStopsService,
     NeedlessOverride,
     NeedlessApproval,

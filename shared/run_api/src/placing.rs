@@ -1,0 +1,87 @@
+//! Shows open runs as the board has them now, and checks that an approver has seen that.
+
+use crate::Api;
+use crate::error::ApiError;
+use run_control::order::{BoardClient, read_board};
+use run_model::approvers::Occasion;
+use run_model::board::{Board, View};
+use run_model::deployment::Deployment;
+use run_model::origin::Origin;
+use run_model::placement::Placement;
+use run_model::promotion::Promotion;
+use run_model::run::Run;
+use run_store::states::RunStateError;
+
+impl Api<'_> {
+    /// For a request that changes the board. `sender` must be the same if the request is repeated.
+    pub(crate) fn client(&self, sender: String) -> BoardClient<'_> {
+        BoardClient::new(&self.environment, &self.states, &self.deployment, self.executions, sender)
+    }
+
+    pub(crate) async fn board(&self) -> Result<Board, ApiError> {
+        Ok(read_board(&self.environment, &self.states).await?)
+    }
+
+    /// For a request that shows runs. They stay readable if the board cannot be used.
+    pub(crate) async fn board_or_empty(&self) -> Result<Board, ApiError> {
+        match self.board().await {
+            Err(ApiError::State(error @ RunStateError::Board(_))) => {
+                tracing::warn!(%error, "showing runs without the board");
+                Ok(Board::default())
+            }
+            board => board,
+        }
+    }
+
+    /// The board, or an empty one if the run has no use for it.
+    pub(crate) async fn board_for(&self, run: &Run) -> Result<Board, ApiError> {
+        if run.kind().applies() { self.board_or_empty().await } else { Ok(Board::default()) }
+    }
+
+    /// Refuses an approval once if the board has a warning that was not shown with the plan. A plan
+    /// that goes ahead of another estate also needs an override. `shown` is the stored origin.
+    pub(crate) async fn check_shown(
+        &self,
+        shown: &Origin,
+        placement: &Placement,
+        overrides: bool,
+    ) -> Result<(), ApiError> {
+        let gaps = placement.promotion.as_ref().and_then(Promotion::warning);
+        let run = shown.run.to_string();
+        if placement.has_news_for(shown) {
+            let show = |origin: &mut Origin| placement.copy_to(origin);
+            self.states.change_origin(&shown.estate, &shown.run, show).await?;
+            let mut warnings = Vec::new();
+            if let Some(undone) =
+                placement.rollback.as_ref().filter(|_| placement.rollback != shown.rollback)
+            {
+                warnings.push(format!("Warning: this plan now undoes commit {undone}."));
+            }
+            warnings.extend((!placement.hold.is_empty()).then(|| placement.hold.warning()));
+            warnings.extend(gaps);
+            return Err(ApiError::StagesChanged { run, warning: warnings.join("\n") });
+        }
+        match gaps {
+            Some(warning) if !overrides => Err(ApiError::NeedsOverride { run, warning }),
+            _ => Ok(()),
+        }
+    }
+}
+
+/// Lays the board over a run that is open there, and returns its placement.
+pub(crate) fn place(view: &View<'_>, deployment: &Deployment, run: &mut Run) -> Option<Placement> {
+    let placement = Placement::new(view, deployment, run.origin()?)?;
+    placement.lay_over(run);
+    Some(placement)
+}
+
+/// The occasion of approving a run that waits.
+pub(crate) fn occasion(run: &Run) -> Occasion {
+    let origin = &run.request;
+    // Options, rollbacks and overrides always need a real approver.
+    let is_only_held = !origin.hold.is_empty()
+        && origin.options.is_empty()
+        && origin.rollback.is_none()
+        && !origin.needs_override();
+    if is_only_held { Occasion::Held } else { Occasion::Waiting }
+}

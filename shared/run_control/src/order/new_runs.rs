@@ -1,0 +1,127 @@
+//! Records the runs that the board has started by itself.
+//!
+//! A new run's source and authors come from the board and from other runs' origins, never from a
+//! run's state, which providers could forge.
+
+use super::client::BoardClient;
+use engine_model::environment::identifiers::RunId;
+use run_model::author::Author;
+use run_model::board::{self, Change, RunView, View};
+use run_model::kind::RunKind;
+use run_model::order::{Cause, Reason, Rollout, UpstreamRun};
+use run_model::origin::Origin;
+use run_model::reference::EstateReference;
+use run_model::run::Run;
+use run_model::source::RunSource;
+use run_model::state::NewRun;
+use run_store::approval;
+use run_store::history::branch::Branch;
+use run_store::states::RunStateError;
+use std::collections::BTreeSet;
+
+impl BoardClient<'_> {
+    /// Reads a run, and records it first if it is open on the board and has no record yet.
+    pub(crate) async fn ensure_run(
+        &self,
+        view: &View<'_>,
+        estate: &EstateReference,
+        id: &RunId,
+    ) -> Result<Option<Run>, RunStateError> {
+        if let Some(run) = self.find(estate, id).await? {
+            return Ok(Some(run));
+        }
+        let Some(open) = view.run(estate, id) else { return Ok(None) };
+        let Some(origin) = Box::pin(self.origin_of(view, estate, id, &open)).await? else {
+            return Ok(None);
+        };
+        let (state, _) = self.states.begin_run(origin).await?;
+        self.states.verify(state).await.map(Some)
+    }
+
+    pub(crate) async fn find(
+        &self,
+        estate: &EstateReference,
+        run: &RunId,
+    ) -> Result<Option<Run>, RunStateError> {
+        match self.states.read_run(estate, run).await {
+            Err(RunStateError::Absent { .. }) => Ok(None),
+            read => read.map(Some),
+        }
+    }
+
+    async fn origin_of(
+        &self,
+        view: &View<'_>,
+        estate: &EstateReference,
+        id: &RunId,
+        open: &RunView<'_>,
+    ) -> Result<Option<Origin>, RunStateError> {
+        let branch = view.board().settings_of(estate).and_then(|it| it.branch.clone());
+        let Some((branch, sha)) = branch.zip(open.commit) else { return Ok(None) };
+        let is_head = view.board().head(&branch).is_some_and(|head| head.commit == sha);
+        let branch = Branch { repository: branch.repository, name: branch.branch };
+        let (kind, earlier) = match open.cause {
+            board::Cause::Outputs(upstream, run) => {
+                (RunKind::FollowUp, self.find(upstream, run).await?)
+            }
+            board::Cause::Stale(run) | board::Cause::Outage(run) => {
+                let earlier = self.find(estate, run).await?;
+                let kind = match earlier.as_ref().map(Run::kind) {
+                    Some(kind) if kind.is_requested() => RunKind::RepeatedRequest,
+                    Some(RunKind::Push) if matches!(open.cause, board::Cause::Outage(_)) => {
+                        RunKind::Push
+                    }
+                    _ => RunKind::FollowUp,
+                };
+                (kind, earlier)
+            }
+            _ => (RunKind::Push, None),
+        };
+        let own_push = open.applies.iter().find_map(|change| match change {
+            Change::Push(push) if push.commit == sha && kind == RunKind::Push => push.before,
+            _ => None,
+        });
+        let mut origin = self.states.new_origin(&NewRun {
+            run: id.clone(),
+            estate: estate.clone(),
+            kind,
+            source: RunSource::Commit(branch.commit(sha.to_owned())),
+            before: own_push.map(str::to_owned),
+            author: Author::Schedule,
+            authors: BTreeSet::new(),
+            bundle: None,
+            plan: None,
+        });
+        let Some(earlier) = earlier else { return Ok(Some(origin)) };
+        // A rule against approving one's own changes covers the runs that follow from them too.
+        origin.author = earlier.request.author.clone();
+        origin.retried = earlier.request.repeats().cloned();
+        origin.authors =
+            approval::authors(self.states, self.deployment, view, &earlier).await?.logins;
+        match open.cause {
+            board::Cause::Outputs(..) => {
+                origin.cause = Some(cause_of(&earlier, Reason::OutputsChanged));
+                origin.wants_applied_commit = !is_head;
+            }
+            cause => {
+                origin.options.new_estate = earlier.request.options.new_estate;
+                origin.wants_applied_commit = earlier.request.wants_applied_commit && !is_head;
+                if matches!(cause, board::Cause::Stale(_)) {
+                    origin.cause = Some(cause_of(&earlier, Reason::Stale));
+                }
+            }
+        }
+        Ok(Some(origin))
+    }
+}
+
+/// The cause of a run that follows from this one.
+pub(super) fn cause_of(run: &Run, reason: Reason) -> Cause {
+    let rollout = if run.request.options.is_partial() {
+        Rollout::for_single_run(&run.id)
+    } else {
+        run.rollout()
+    };
+    let after = UpstreamRun::new(run.estate.clone(), run.id.clone(), rollout);
+    Cause::new(reason, after, BTreeSet::new())
+}
