@@ -27,6 +27,9 @@ use views::progress::{LogLine, Progress};
 /// The interval between two batches of log lines, and between two checks for a stop request.
 /// Readers poll every 1.5 seconds, so a line appears within three.
 const INTERVAL: Duration = Duration::from_millis(900);
+/// The state is written at least once in this many seconds, because the scheduled check gives up an
+/// apply that has been silent for an hour.
+const MAX_SILENCE: i64 = 5 * 60;
 /// The most bytes of log lines that are kept in the run's state. Beyond that, they are moved into
 /// an artifact.
 const MAX_TAIL_BYTES: usize = 16 << 10;
@@ -124,6 +127,7 @@ impl LiveLog {
         let log = ProgressLog::new(self.name, step.state.progress.notes.len());
         let mut stored = StoredLog { redacted: RedactedLog::default(), log, ends: Vec::new() };
         let mut published = 0;
+        let mut published_at = step.environment.clock.seconds();
         loop {
             step.environment.clock.sleep(INTERVAL).await;
             self.hook.tick();
@@ -131,12 +135,17 @@ impl LiveLog {
                 continue;
             }
             self.redact_new_lines(&mut stored.redacted, inputs, redactor);
+            let now = step.environment.clock.seconds();
+            if published == stored.redacted.text.len() && now - published_at < MAX_SILENCE {
+                continue;
+            }
             // A failure must not affect the work. The next batch includes these lines.
-            if published < stored.redacted.text.len() {
-                match stored.write(step).await {
-                    Ok(()) => published = stored.redacted.text.len(),
-                    Err(error) => tracing::warn!(%error, "cannot publish the step's progress"),
+            match stored.write(step).await {
+                Ok(()) => {
+                    published = stored.redacted.text.len();
+                    published_at = now;
                 }
+                Err(error) => tracing::warn!(%error, "cannot publish the step's progress"),
             }
         }
     }

@@ -52,6 +52,10 @@ pub(super) fn note_push(board: &mut Board, news: &PushNews) -> bool {
         if news.movement == Movement::Start {
             estate.contents.applied = Position { commit: None, push: at, reach: at };
             estate.contents.reached = estate.contents.applied.clone();
+            // A run of the head or the applied commit, such as an upload, had no place until now.
+            for run in estate.runs.iter_mut().filter(|run| run.position.commit.is_none()) {
+                run.position = estate.contents.applied.clone();
+            }
             if known.contains(index) {
                 bring_settings(board, index, at);
             }

@@ -11,7 +11,7 @@ type Import = (&'static str, &'static str);
 
 /// By crate, the imports that close a cycle because the definitions themselves are recursive.
 const RECURSIVE: [(&str, Import); 7] = [
-    // The released `StoreError` holds keys and a cluster's refusals, and their modules return it.
+    // `StoreError` holds keys and a cluster's refusals, and their modules return it.
     ("shared/records", ("error", "key")),
     ("shared/records", ("error", "kubernetes::refusal")),
     // Types unify if they convert, and a tuple converts to a list if its elements unify.

@@ -49,8 +49,13 @@ impl Clock for QuickClock {
 /// A fixture that can run provisioners, and a counter of the pauses between batches of progress
 /// that have begun.
 fn live_scene() -> (Scene, Arc<AtomicUsize>) {
+    live_scene_with("")
+}
+
+/// `settings` continues the estate's table.
+fn live_scene_with(settings: &str) -> (Scene, Arc<AtomicUsize>) {
     // Without an estimate, a provisioner needs the long runner.
-    let deployment = format!("{DEPLOYMENT}[durations]\nterraform_data = \"10s\"\n");
+    let deployment = format!("{DEPLOYMENT}{settings}[durations]\nterraform_data = \"10s\"\n");
     let mut scene = scene(&deployment);
     let intervals = Arc::new(AtomicUsize::new(0));
     let environment = &mut scene.environment;
@@ -312,6 +317,35 @@ async fn a_stop_records_the_call_in_flight_and_starts_no_other() {
         log.find("b: Refreshing state...").unwrap() < log.find("2 to destroy").unwrap(),
         "{log}"
     );
+}
+
+/// The scheduled check gives up an apply whose state has not been written for an hour.
+#[tokio::test]
+async fn a_command_that_prints_nothing_still_shows_that_its_apply_is_alive() {
+    let folder = tempfile::tempdir().unwrap();
+    let released = folder.path().join("released");
+    let (mut scene, intervals) = live_scene_with(&format!(
+        "after_apply = ['migrate']\n[commands.migrate]\ntime_out = '8m'\n\
+         run = 'echo at\\ work; until [ -e {} ]; do sleep 0.02; done'\n",
+        released.display()
+    ));
+    let clock = Arc::new(SetClock::at(scene.environment.clock.seconds()));
+    scene.environment.clock = Arc::new(QuickClock(clock.clone(), intervals.clone()));
+    let run = scene.ready_to_apply("r1", r#"resource "terraform_data" "a" {}"#).await;
+    let (answer, updated) = tokio::join!(scene.apply(&run), async {
+        scene.log_with(&run, "at work").await;
+        clock.advance(6 * 60);
+        let begun = intervals.load(Ordering::SeqCst);
+        let mut updated = 0;
+        while updated != clock.seconds() && intervals.load(Ordering::SeqCst) < begun + 100 {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+            updated = scene.state(&run).await.progress.updated;
+        }
+        std::fs::write(&released, "").unwrap();
+        updated
+    });
+    success(answer);
+    assert_eq!(updated, clock.seconds());
 }
 
 /// A run that has paused after some of its changes, and its configuration.
