@@ -15,7 +15,7 @@ use engine_transaction::estate::{Estate, SavedResult, SavedResultStatus};
 use engine_transaction::transaction::Spill;
 use handlers::apply::{ApplyOutcome, store_outage};
 use handlers::state_edits::adopt::adopt_file;
-use language::diagnostics::Diagnostic;
+use language::diagnostics::{Cause, Diagnostic};
 use language::files::own::UNRECORDED;
 use records::{Key, Opening, StoreError};
 use std::collections::BTreeSet;
@@ -111,15 +111,14 @@ impl ResultFolder {
 }
 
 /// Whether an error says only that a provider's AWS session has expired too. The plugin protocol
-/// has only text for that. An error that also speaks of something unrecorded is Plumbline's own, or
-/// has its note, and may be the only trace of an object.
+/// has only text for that.
 fn is_expired_session(diagnostic: &Diagnostic) -> bool {
     const SDK_ERRORS: [&str; 3] =
         ["api error ExpiredToken", "api error RequestExpired", "failed to refresh cached"];
     let text = format!("{} {}", diagnostic.summary, diagnostic.detail);
     diagnostic.is_error()
+        && diagnostic.cause == Some(Cause::Provider)
         && SDK_ERRORS.iter().any(|error| text.contains(error))
-        && !text.contains("recorded")
 }
 
 impl Spill for ResultFolder {

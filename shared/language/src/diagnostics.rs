@@ -78,6 +78,8 @@ pub enum Cause {
     Provisioner,
     /// A required variable of the root module has no value.
     MissingVariable,
+    /// A provider has reported it, and Plumbline has added nothing.
+    Provider,
     /// A provider's process has died or cannot be reached, which fails all its calls.
     ProviderCrash,
 }

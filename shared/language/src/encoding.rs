@@ -47,6 +47,10 @@ pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, EncodingError> {
     match encoding.decode_without_bom_handling_and_without_replacement(&bytes[mark_length..]) {
         // The mark of little-endian UTF-32 is that of UTF-16, followed by zeros.
         Some(text) if encoding != UTF_8 && text.starts_with('\0') => Err(EncodingError::ZeroPadded),
+        // A file that was converted from UTF-8 with a mark has two.
+        Some(text) if encoding != UTF_8 => {
+            Ok(text.trim_start_matches('\u{feff}').to_owned().into())
+        }
         Some(text) => Ok(text),
         None if encoding == UTF_8 => {
             let valid = &bytes[..Encoding::utf8_valid_up_to(bytes)];

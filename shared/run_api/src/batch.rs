@@ -3,7 +3,6 @@
 
 use crate::Api;
 use crate::error::ApiError;
-use crate::rollouts::AT_ONCE;
 use futures::lock::Mutex;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_control::order::{BoardClient, OrderError};
@@ -16,6 +15,8 @@ use std::sync::Arc;
 
 /// The most decisions of a batch. If a request runs out of time, its earlier batches count.
 pub(crate) const BATCH_SIZE: usize = 64;
+/// How many estates are read or written at once.
+pub(crate) const AT_ONCE: usize = 16;
 
 pub(crate) struct Batch<'a> {
     client: &'a BoardClient<'a>,

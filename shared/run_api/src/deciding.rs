@@ -12,7 +12,6 @@ use run_model::approvers::{Allowed, Occasion, Refusal, is_approver};
 use run_model::board::{News, View};
 use run_model::deployment::Action;
 use run_model::reference::PlanReference;
-use run_model::run::lifecycle::Turn;
 use run_model::run::{AnyRequest, Run};
 use run_model::status::Status;
 use run_store::approval::{self, Approval, ApprovalError, Decision};
@@ -159,13 +158,12 @@ impl Api<'_> {
         let board = batch.board().await?;
         let view = View::new(&board);
         let mut state = self.states.read_with_rendering(&estate, &id).await?;
-        let (shown, was_waiting) =
-            (state.request.clone(), state.status() == Status::WaitingForApproval);
+        let shown = state.request.clone();
+        let was_waiting = state.status() == Status::WaitingForApproval;
         let placement = place(&view, &self.deployment, &mut state);
         let principal = self.decider(request, &state)?;
-        let placement = placement.filter(|_| !state.is_stopped());
-        let Some(placement) = placement.filter(|_| state.status() == Status::WaitingForApproval)
-        else {
+        let is_waiting = state.status() == Status::WaitingForApproval && !state.is_stopped();
+        let (Some(placement), true) = (placement, is_waiting) else {
             // An earlier attempt may be the reason why the run no longer waits. Opening the board
             // has then started the jobs that it had left.
             let recorded = approval::find(&self.states, &estate, &id).await?;
@@ -193,24 +191,24 @@ impl Api<'_> {
             return Ok(state);
         }
 
-        let (states, deployment) = (&self.states, &self.deployment);
+        let states = &self.states;
+        let deployment = &self.deployment;
         let allowed =
             approval::check(states, deployment, &view, &state, principal, occasion(&state)).await?;
         self.check_shown(&shown, &placement, body.overrides).await?;
         let rendering = states.rendering(&estate, &id).await?;
-        let on_board =
-            rendering.filter(|it| it.plan.as_ref() == Some(plan)).and_then(|it| it.on_board);
+        let on_board = rendering
+            .filter(|rendering| rendering.plan.as_ref() == Some(plan))
+            .and_then(|rendering| rendering.on_board);
         let digest = on_board.map(|on_board| on_board.plan.digest);
         let Some(seen) = placement.shown.filter(|seen| Some(seen.digest()) == digest.as_ref())
         else {
             return Err(ApprovalError::NotWaiting { run: id, status: Status::Planned }.into());
         };
         self.record_approval(&state, plan, principal, allowed).await?;
-        if matches!(placement.turn, Turn::Waiting { waiting_for: Some(_), .. }) {
-            // The run may plan again before its turn.
-            let early = self.early_approval(&state, principal, seen.digest().0.clone());
-            states.record_early_approval(&estate, &id, &early).await?;
-        }
+        // The run may have to plan again before it is admitted.
+        let early = self.early_approval(&state, principal, seen.digest().0.clone());
+        states.record_early_approval(&estate, &id, &early).await?;
         let approved = News::Approved { estate, run: id, shown: seen };
         batch.add_approval(approved, state.request.clone()).await;
         Ok(state)

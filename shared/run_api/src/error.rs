@@ -136,7 +136,7 @@ pub enum ApiError {
     /// The approval of an early plan cannot override an earlier stage.
     #[error(
         "an earlier stage has not applied this commit, and only a final plan can override that; \
-         wait until the run has one"
+         submit the estate again while that stage is stuck, and approve the new run"
     )]
     EarlyOverride,
     /// An early plan is approved too late.

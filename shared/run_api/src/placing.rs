@@ -52,8 +52,8 @@ impl Api<'_> {
             let show = |origin: &mut Origin| placement.copy_to(origin);
             self.states.change_origin(&shown.estate, &shown.run, show).await?;
             let mut warnings = Vec::new();
-            if let Some(undone) =
-                placement.rollback.as_ref().filter(|_| placement.rollback != shown.rollback)
+            if let Some(undone) = &placement.rollback
+                && placement.rollback != shown.rollback
             {
                 warnings.push(format!("Warning: this plan now undoes commit {undone}."));
             }

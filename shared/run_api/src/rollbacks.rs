@@ -1,9 +1,10 @@
 //! `/rollbacks/{commit}`: shows and submits the rollback of several estates to one commit.
 
+use crate::batch::AT_ONCE;
 use crate::error::ApiError;
 use crate::names::named;
 use crate::responses::{LeftOutEstate, RollbackEstate, RollbackView};
-use crate::rollouts::{AT_ONCE, in_turn};
+use crate::rollouts::in_turn;
 use crate::{Api, ApiRequest, ApiResponse};
 use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
@@ -177,7 +178,8 @@ impl Rollbacks<'_> {
         let runs = names.iter().map(|estate| (estate.clone(), trial(estate))).collect();
         let mut after = board.clone();
         after.decide(&histories.requests(&runs, states.clock().seconds()));
-        let (before, after) = (&View::new(board), &View::new(&after));
+        let before = &View::new(board);
+        let after = &View::new(&after);
 
         let mut view = RollbackView {
             commit: commit.clone(),
@@ -204,7 +206,9 @@ impl Rollbacks<'_> {
                 Ok(changes) => {
                     let is_same = |id: &&RunId| {
                         let open = before.run(name, id);
-                        open.is_some_and(|it| it.kind == Kind::Full && it.commit == Some(commit))
+                        open.is_some_and(|open| {
+                            open.kind == Kind::Full && open.commit == Some(commit)
+                        })
                     };
                     let open = before.estate(name).map(|facts| facts.runs).unwrap_or_default();
                     let run = open.into_iter().rfind(is_same).map(RunId::to_string);

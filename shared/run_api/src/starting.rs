@@ -295,7 +295,7 @@ impl Api<'_> {
     async fn saved_plan_request(&self, board: &Board, new: &Origin) -> Result<News, ApiError> {
         let planner = new.planned_by.as_ref().unwrap_or(&new.run);
         let rendering = self.states.rendering(&new.estate, planner).await?;
-        let saved_plan = rendering.and_then(|it| it.on_board).ok_or_else(|| {
+        let saved_plan = rendering.and_then(|rendering| rendering.on_board).ok_or_else(|| {
             let why = "its plan was made before the deployment was upgraded; plan again".to_owned();
             ApiError::NotRetryable { run: planner.to_string(), why }
         })?;
@@ -353,7 +353,8 @@ impl Api<'_> {
         {
             let waits = matches!(placement.turn, Turn::Waiting { needs_person: true, .. });
             if waits {
-                let (states, deployment) = (&self.states, &self.deployment);
+                let states = &self.states;
+                let deployment = &self.deployment;
                 let before = &View::new(&board);
                 approval::check(
                     states,
@@ -367,7 +368,8 @@ impl Api<'_> {
             }
             self.check_shown(&origin, &placement, body.overrides).await?;
             placement.copy_to(&mut new);
-            let (estate, run) = (estate.clone(), new.run.clone());
+            let estate = estate.clone();
+            let run = new.run.clone();
             news.extend(placement.shown.map(|shown| News::Approved { estate, run, shown }));
         }
         // Record the approval first, so that the run is already approved when the board admits it.

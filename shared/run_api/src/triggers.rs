@@ -91,7 +91,7 @@ impl Api<'_> {
         let board = self.board().await?;
         BoardStore::new(&self.states).renew().await.map_err(RunStateError::from)?;
         let is_followed =
-            Branch::all(&self.deployment).iter().any(|it| it.is_followed(&self.deployment));
+            Branch::all(&self.deployment).iter().any(|branch| branch.is_followed(&self.deployment));
         if !is_followed && board.open_runs().next().is_none() && board.jobs().is_empty() {
             return Ok(());
         }

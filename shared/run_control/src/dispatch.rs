@@ -224,7 +224,8 @@ impl Dispatcher<'_> {
                 Response::Job(self.with_jobs(&mut failures, work).await?.0)
             }
             Request::Order(invocation) => {
-                let (action, run) = (invocation.order, invocation.run.clone());
+                let action = invocation.order;
+                let run = invocation.run.clone();
                 let answer = Box::pin(self.coordinator().await?.handle(invocation)).await?;
                 // The commit of a preview that a comment has requested is known only after `fetch`.
                 if action == OrderAction::Check && answer == OrderAnswer::Success {

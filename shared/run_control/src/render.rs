@@ -7,6 +7,7 @@ mod early_approval;
 mod early_plan;
 mod ownership;
 pub(crate) mod plan_facts;
+mod plan_job;
 pub(crate) mod planned;
 mod review;
 mod signed;

@@ -31,7 +31,7 @@ pub async fn find_approval(states: &RunStates, state: &Run) -> Option<Approval> 
 /// An approval no longer counts if its run has planned again, or waits for a new warning.
 fn is_current(approval: &Approval, run: &Run) -> bool {
     let is_same =
-        run.progress.plan.as_ref().is_some_and(|it| it.plan_digest == approval.plan_digest);
+        run.progress.plan.as_ref().is_some_and(|plan| plan.plan_digest == approval.plan_digest);
     let has_warning = !run.request.hold.is_empty() || run.request.needs_override();
     approval.decision == Decision::Declined
         || (is_same && !(has_warning && run.status() == Status::WaitingForApproval))

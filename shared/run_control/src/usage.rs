@@ -97,6 +97,8 @@ pub(crate) async fn after_plan(step: &Step<'_>, push: Tick) -> Result<(), StepEr
     usage.paths = usage.paths.following(&links);
     usage.read = usage.read.map(|read| read.following(&links));
     usage.is_complete &= run.request.board_kind() == Kind::Full;
-    states.change_estate_record(&run.estate, |it| it.add_plan(&run.id, push, &usage)).await?;
+    states
+        .change_estate_record(&run.estate, |record| record.add_plan(&run.id, push, &usage))
+        .await?;
     Ok(())
 }

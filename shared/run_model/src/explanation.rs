@@ -17,6 +17,9 @@ pub fn plain_status(run: &Run) -> PlainStatus {
     )
 }
 
+/// A run of a frozen estate waits for this.
+pub const END_OF_PAUSE: &str = "the end of read_only";
+
 /// The estate, stage or override that a run waits for, in a few words.
 pub fn awaited(run: &Run<impl AnyRequest>) -> Option<String> {
     let progress = &run.progress;
@@ -25,7 +28,7 @@ pub fn awaited(run: &Run<impl AnyRequest>) -> Option<String> {
             Some("an override".to_owned())
         }
         (Status::Fetched | Status::Planned, ..) if progress.is_paused => {
-            Some("the end of read_only".to_owned())
+            Some(END_OF_PAUSE.to_owned())
         }
         (Status::Fetched | Status::Planned, Some(other), _) => {
             Some(match &progress.held_by_stage {
@@ -71,7 +74,7 @@ pub fn obstacle(state: &Run) -> Option<String> {
         (None, Some(run)) if other.estate == state.estate => {
             format!("Waiting for run {run}, which applies this estate first.")
         }
-        (None, _) if state.request.downstream.contains(&other.estate) => {
+        (None, _) if progress.waits_for_reader => {
             format!("Waiting for {run}{estate}, which may still use what this run removes.")
         }
         (None, _) => format!("Waiting for {run}the upstream estate {estate}."),

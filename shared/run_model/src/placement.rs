@@ -51,15 +51,13 @@ impl Placement {
         let needs_override = !gaps.is_empty();
         let promotion = (needs_override || has_passed_stages).then(|| Promotion::from_gaps(gaps));
 
+        let is_paused = view.board().settings_of(&origin.estate).is_some_and(|own| own.is_paused);
         let waiting_for = match first {
             Some(other) => Some(awaited(view, other)),
+            None if is_paused => Some(AwaitedEstate { estate: origin.estate.clone(), run: None }),
             None if run.status == RunStatus::Queued => changing_estate(view, &origin.estate),
-            None if run.status == RunStatus::Paused => {
-                Some(AwaitedEstate { estate: origin.estate.clone(), run: None })
-            }
             None => None,
         };
-        let is_paused = view.board().settings_of(&origin.estate).is_some_and(|own| own.is_paused);
         let is_stuck = needs_override && !run.waiting_for.is_empty();
         let turn = match run.status {
             RunStatus::Applying => Turn::Admitted,
@@ -68,6 +66,7 @@ impl Placement {
                 needs_person: run.approval.is_some() && (run.needs_person || is_stuck),
                 waiting_for,
                 stage,
+                is_reader: first.is_some_and(|other| view.is_downstream(other, &origin.estate)),
                 is_paused,
                 is_planning: view.board().has_job(&origin.estate, &origin.run),
             },

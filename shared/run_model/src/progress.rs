@@ -56,6 +56,8 @@ pub struct RunProgress {
     pub waiting_for: Option<AwaitedEstate>,
     /// Whether its estate is `read_only`, so that it starts no apply.
     pub is_paused: bool,
+    /// Whether `waiting_for` reads this estate, and goes first because the plan is a removal.
+    pub waits_for_reader: bool,
     /// Whether it makes a plan while it waits. This is not stored.
     pub plans_early: bool,
     pub blocked_by: Option<Blocker>,

@@ -1,9 +1,9 @@
 //! Approvals: who approved or declined which plan.
 //!
-//! An approval is a separate record that is written once for each plan: by `api`, or by `report` for a pull
-//! request's review or an automatic revert. It identifies the plan by the digest that the plan's
-//! MAC covers, so only the reviewed plan can be applied. The apply step reads this record and does
-//! not trust the run's status.
+//! An approval is a separate record that is written once for each plan: by `api`, or by `report`
+//! for a pull request's review or an automatic revert. It identifies the plan by the digest that
+//! the plan's MAC covers, so only the reviewed plan can be applied. The apply step reads this
+//! record and does not trust the run's status.
 
 use crate::json_record::encode;
 use crate::keys;
@@ -325,7 +325,9 @@ pub async fn find_for(
     plan_digest: &str,
 ) -> Result<Option<Approval>, ApprovalError> {
     let approval = find(states, estate, run).await?;
-    Ok(approval.filter(|it| it.decision == Decision::Declined || it.plan_digest == plan_digest))
+    Ok(approval.filter(|approval| {
+        approval.decision == Decision::Declined || approval.plan_digest == plan_digest
+    }))
 }
 
 /// The decision on a run's plan, if there is one.

@@ -34,8 +34,8 @@ pub struct EarlyPlan {
 
 impl Document for EarlyPlan {}
 
-/// A person's approval of a plan that its run may make again, such as an [`EarlyPlan`], with the facts that held at the time of approval. Only the `api` function
-/// writes it.
+/// A person's approval of a plan that its run may make again, such as an [`EarlyPlan`], with the
+/// facts that held at the time of approval. Only the `api` function writes it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EarlyApproval {
     pub digest: String,

@@ -244,8 +244,13 @@ impl Serving {
     }
 
     fn push(&self, sha: &str, secret: &str) -> (u16, Value) {
+        self.push_after(None, sha, secret)
+    }
+
+    fn push_after(&self, before: Option<&str>, sha: &str, secret: &str) -> (u16, Value) {
         let body = json!({
             "ref": "refs/heads/main",
+            "before": before,
             "after": sha,
             "commits": [{"added": [], "modified": ["network/main.tf"], "removed": []}],
             "sender": {"login": "ada"},

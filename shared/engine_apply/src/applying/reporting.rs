@@ -58,7 +58,7 @@ impl ApplyWalk {
             Some(error) => {
                 error.detail = format!("{}\n\n{note}", error.detail).trim_start().into();
                 // A report of the store's failure cannot replace the note.
-                error.cause.take_if(|cause| *cause == Cause::StoreOutage);
+                error.cause.take_if(|cause| matches!(cause, Cause::StoreOutage | Cause::Provider));
             }
             None => diagnostics.push(Diagnostic::error("A failed create was not checked", note)),
         }

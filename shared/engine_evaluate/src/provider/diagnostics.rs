@@ -32,6 +32,7 @@ pub fn in_body(
             if let Some(span) = span {
                 diagnostic = diagnostic.at(span);
             }
+            diagnostic.cause = Some(Cause::Provider);
             diagnostic.for_address(address)
         })
         .collect()

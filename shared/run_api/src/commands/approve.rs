@@ -5,12 +5,12 @@
 //! as one that is sent to the API.
 
 use super::{code, list};
+use crate::batch::AT_ONCE;
 use crate::batch::{BATCH_SIZE, Batch};
 use crate::deciding::DecideOnPlan;
 use crate::error::ApiError;
 use crate::names::named;
 use crate::responses::Delivered;
-use crate::rollouts::AT_ONCE;
 use crate::time_limit::TimeLimit;
 use crate::{Api, ApiRequest, ApiResponse};
 use futures::stream::{StreamExt, iter};
@@ -172,7 +172,9 @@ impl Api<'_> {
         let mut outcomes: Vec<_> = iter(approvals).buffered(at_once).collect().await;
         if let Err(error) = self.submit_batch(batch).await {
             tracing::warn!(%error, "the board may lack a comment's approvals");
-            for outcome in outcomes.iter_mut().filter(|it| matches!(it, Ok(Outcome::Approved))) {
+            for outcome in
+                outcomes.iter_mut().filter(|outcome| matches!(outcome, Ok(Outcome::Approved)))
+            {
                 *outcome = Ok(Outcome::Refused(UNAVAILABLE));
             }
         }

@@ -2,8 +2,8 @@
 //! estate would otherwise drop out of a rollout that is still listed.
 
 use crate::Api;
+use crate::batch::AT_ONCE;
 use crate::names::named;
-use crate::rollouts::AT_ONCE;
 use futures::future::try_join_all;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_model::reference::{EstateReference, Mode};

@@ -2,8 +2,9 @@
 
 use super::rows::{Label, links_with_pull_requests, run_row};
 use super::version_of;
+use crate::batch::AT_ONCE;
 use crate::error::ApiError;
-use crate::rollouts::{AT_ONCE, Member, Offer, Rollout, rollout_name};
+use crate::rollouts::{Member, Offer, Rollout, rollout_name};
 use crate::{Api, ApiRequest, ApiResponse};
 use engine_model::verdict::Outcome;
 use futures::stream::{StreamExt, TryStreamExt, iter};

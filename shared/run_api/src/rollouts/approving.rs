@@ -133,10 +133,12 @@ impl Api<'_> {
             let warning = placement.hold.warning();
             return Err(ApiError::StagesChanged { run: run.id.to_string(), warning });
         }
-        let shown = placement.shown.filter(|it| it.digest().0 == digest).ok_or_else(replaced)?;
+        let shown =
+            placement.shown.filter(|shown| shown.digest().0 == digest).ok_or_else(replaced)?;
         let approval = self.early_approval(&placed, principal, digest.to_owned());
         self.states.record_early_approval(&run.estate, &run.id, &approval).await?;
-        let (estate, run) = (run.estate.clone(), run.id.clone());
+        let estate = run.estate.clone();
+        let run = run.id.clone();
         batch.add(News::Approved { estate, run, shown }).await;
         Ok(true)
     }

@@ -5,6 +5,7 @@ mod named_plans;
 mod rejecting;
 mod view;
 
+use crate::batch::AT_ONCE;
 use crate::error::ApiError;
 use crate::placing::{occasion, place};
 use crate::{Api, ApiRequest};
@@ -29,9 +30,6 @@ use run_store::summary::{RolloutName, RunSummary};
 use run_store::tally::{Phase, Tally, TallyId};
 use std::collections::{BTreeMap, BTreeSet};
 use views::headline::Headline;
-
-/// How many estates are read or written at once.
-pub(crate) const AT_ONCE: usize = 16;
 
 /// The estates of a commit that the caller may read.
 pub(crate) struct Rollout {

@@ -71,7 +71,7 @@ async fn declare(step: &Step<'_>, commit: &Commit, bundle: &OpenBundle) -> Resul
     let must_wait = had_turn
         && View::new(&board)
             .run(&run.estate, &run.run)
-            .is_some_and(|it| !it.waiting_for.is_empty());
+            .is_some_and(|run| !run.waiting_for.is_empty());
     Ok(if must_wait { Turn::Later } else { Turn::Now })
 }
 

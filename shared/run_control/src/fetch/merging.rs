@@ -143,7 +143,8 @@ async fn review_would_cover_more(history: &History<'_>, base: &str) -> Result<bo
     let branch = &Branch::from_commit(history.commit);
     let is_applied = view.estate(estate).is_some_and(|facts| facts.applied.is_some());
     let head = board.head(&branch.on_board());
-    let Some(head) = head.filter(|_| is_applied && view.lacked(estate).is_empty()) else {
+    let is_up_to_date = is_applied && view.lacked(estate).is_empty();
+    let (Some(head), true) = (head, is_up_to_date) else {
         return Ok(true);
     };
     if head.commit == base {

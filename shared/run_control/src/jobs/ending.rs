@@ -96,7 +96,7 @@ impl Jobs<'_> {
             && run.status() == Status::Requested
             && run.cancelled_by().is_some()
             && !board.has_run(&run.estate, &run.id);
-        let Some(commit) = run.commit().filter(|_| is_unnoted) else { return Ok(board) };
+        let (Some(commit), true) = (run.commit(), is_unnoted) else { return Ok(board) };
         let board = client.open().await?;
         let (board, _) = note_push(client, self.services.repositories, run, commit, board).await?;
         if board.job_of(run.id.as_str()).is_some() {
@@ -137,8 +137,12 @@ impl Jobs<'_> {
             }
             record.is_not_enabled = code == Some(NOT_ENABLED);
             record.has_failed = is_failure && !record.is_not_enabled;
-            if let Some(commit) = run.commit().filter(|_| is_done && !record.is_not_enabled) {
-                let (commit, title) = (commit.sha.clone(), origin.title.clone());
+            if is_done
+                && !record.is_not_enabled
+                && let Some(commit) = run.commit()
+            {
+                let commit = commit.sha.clone();
+                let title = origin.title.clone();
                 let applied = AppliedCommit { commit, run: run.id.clone(), title };
                 record.add_applied(applied, usage::is_of_head(run));
                 record.is_destroyed = false;
@@ -167,11 +171,15 @@ fn end_of_job(job: &Job, report: &ReportInvocation, run: &Run) -> Vec<News> {
         }
         _ => board::Outcome::Failed,
     };
-    let changed = &run.progress.changed_outputs;
-    // An apply that has not reported its outputs may have changed any.
-    let is_silent = has_begun && report.outcome != Outcome::Applied && run.progress.code.is_none();
     let outputs =
-        if is_silent { ChangedOutputs::Unknown } else { ChangedOutputs::Named(changed.clone()) };
+        if outcome == board::Outcome::Succeeded || (has_begun && run.progress.code.is_some()) {
+            ChangedOutputs::Named(run.progress.changed_outputs.clone())
+        } else if has_begun || run.status().is_final() {
+            // An apply that has not reported its outputs may have changed any.
+            ChangedOutputs::Unknown
+        } else {
+            ChangedOutputs::NotBegun
+        };
     // The apply may have read a state that the plan had left to it.
     let dependencies = plan_facts::dependencies(run, false);
     let mut news = vec![News::Learned { job: job.id.clone(), dependencies, concerns: Vec::new() }];

@@ -266,14 +266,15 @@ impl<'a> Jobs<'a> {
         digest: &PlanDigest,
         new_plan: Option<Tick>,
     ) -> Result<JobAnswer, StepError> {
-        let (estate, id) = (&job.id.estate, &job.id.run);
+        let estate = &job.id.estate;
+        let id = &job.id.run;
         let state = self.states.read_run(estate, id).await?;
         let mut run = RunReference { job: Some(job_reference(job)), ..state.reference() };
         let rendering = match self.rendering(&run).await? {
             Ok(rendering) => rendering,
             Err(answer) => return Ok(JobAnswer::unless_success(answer).unwrap_or(JobAnswer::Done)),
         };
-        let on_board = rendering.on_board.filter(|it| it.plan.digest == *digest);
+        let on_board = rendering.on_board.filter(|saved| saved.plan.digest == *digest);
         let (plan, on_board) = rendering.plan.zip(on_board).ok_or(StepError::Mismatched)?;
         let admission = Admission::Plan(plan.plan_digest.clone());
         let admit = |origin: &mut Origin| origin.admission = admission.clone();
@@ -296,7 +297,8 @@ impl<'a> Jobs<'a> {
         run: &RunReference,
     ) -> Result<JobAnswer, StepError> {
         let Services { environment, hosts, sdk, api, .. } = self.services;
-        let (estate, id) = (&run.estate, &run.run);
+        let estate = &run.estate;
+        let id = &run.run;
         let view = View::new(board);
         if board.has_job(estate, id) || view.run(estate, id).is_none() {
             return Ok(JobAnswer::Done);
@@ -325,7 +327,8 @@ impl<'a> Jobs<'a> {
             Err(RunStateError::Ended { .. }) => return Ok(JobAnswer::Done),
             placed => placed?.state,
         };
-        let (outbox, run) = (self.outbox, &placed.reference());
+        let outbox = self.outbox;
+        let run = &placed.reference();
         if placed.status() == Status::WaitingForApproval {
             let ask = |stored: &mut Option<Rendering>| {
                 stored.iter_mut().for_each(|rendering| rendering.needs_approval = true);

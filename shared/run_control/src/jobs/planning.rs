@@ -66,7 +66,8 @@ async fn prepare(
     is_early: bool,
 ) -> Result<Option<Start>, StepError> {
     let BoardClient { states, deployment, .. } = *client;
-    let (estate, id) = (&job.id.estate, &job.id.run);
+    let estate = &job.id.estate;
+    let id = &job.id.run;
     let placement = Placement::new(view, deployment, step.origin()?);
     let Some((open, placement)) = view.run(estate, id).zip(placement) else { return Ok(None) };
     let history = states.history(deployment, estate).await?;

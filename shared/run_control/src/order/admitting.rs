@@ -151,10 +151,12 @@ async fn admit_push(
         reason_without_run(board, &step.state, &commit)
     } else {
         let record = step.states.estate_record(estate).await?;
-        let moves = step.state.previous_commit().and_then(|it| log.between(it, &commit.sha));
+        let moves =
+            step.state.previous_commit().and_then(|before| log.between(before, &commit.sha));
         let follower = follower(client.deployment, estate);
         let known = record.knowledge(board, estate);
-        if moves.is_none_or(|it| record.concern_of(follower, it, known) != Concern::Unrelated) {
+        if moves.is_none_or(|moves| record.concern_of(follower, moves, known) != Concern::Unrelated)
+        {
             return Ok(Answer::Success { run: step.run.clone() });
         }
         (UNTOUCHED, UNRELATED)

@@ -87,8 +87,8 @@ impl BoardClient<'_> {
         let view = View::new(&board);
         let lacked: Vec<_> =
             branch.estates(self.deployment).iter().flat_map(|estate| view.lacked(estate)).collect();
-        let logged =
-            pushes(&lacked).filter(|push| push.before.and_then(|it| log.since(it)).is_some());
+        let logged = pushes(&lacked)
+            .filter(|push| push.before.and_then(|before| log.since(before)).is_some());
         let needed = logged.min_by_key(|push| push.at).and_then(|push| push.before);
         let mut shortened = log.clone();
         shortened.shorten(needed);
@@ -145,7 +145,8 @@ impl BoardClient<'_> {
     /// `since` is when a check has first seen the job.
     async fn check_job(&self, job: &Job, since: i64) -> Result<Vec<News>, StepError> {
         self.start(std::slice::from_ref(job)).await?;
-        let (estate, run) = (&job.id.estate, &job.id.run);
+        let estate = &job.id.estate;
+        let run = &job.id.run;
         let state = self.find(estate, run).await?;
         let updated = state.as_ref().map_or(since, |state| state.progress.updated);
         let silence = self.states.clock().seconds() - updated.max(since);

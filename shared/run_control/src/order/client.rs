@@ -121,9 +121,9 @@ impl<'a> BoardClient<'a> {
     pub async fn submit(&self, news: &[News]) -> Result<Board, OrderError> {
         let store = BoardStore::new(self.states);
         let last = self.last.lock().unwrap_or_else(PoisonError::into_inner).take();
-        let submission = match last.filter(|_| !news.is_empty()) {
-            Some(last) => store.submit_after(last, &self.sender, news),
-            None => store.submit(&self.sender, news),
+        let submission = match last {
+            Some(last) if !news.is_empty() => store.submit_after(last, &self.sender, news),
+            _ => store.submit(&self.sender, news),
         };
         let settled = match submission.await {
             Err(BoardError::NotCreated) => {

@@ -27,7 +27,8 @@ pub(crate) async fn describe(
     }
     if new.rollback.is_none() && is_forced(&new.hold) {
         let reached = view.estate(&run.estate).and_then(|estate| estate.reached);
-        let undone = reached.filter(|it| Some(*it) != open.commit && history.log.has_removed(it));
+        let undone = reached
+            .filter(|reached| Some(*reached) != open.commit && history.log.has_removed(reached));
         new.rollback = undone.map(str::to_owned);
     }
     if new.may_break_downstream() && run.progress.plan.is_none() {
@@ -63,15 +64,15 @@ fn name(origin: &mut Origin, history: History<'_>, open: &RunView<'_>) {
         }
     }
     for change in changes.undoes.listed.iter_mut().filter(|change| change.title.is_none()) {
-        let applied = history.record.applied.iter().find(|it| it.commit == change.commit);
+        let applied = history.record.applied.iter().find(|applied| applied.commit == change.commit);
         change.title = applied.and_then(|applied| applied.title.clone());
     }
     // The run's commit describes most runs as well. That is also so for a first run, because the
     // board does not know the commits before its start.
     let is_first = history.record.applied.is_empty() && changes == RunChanges::default();
     let is_plain = origin.cause.is_none() && origin.options.is_empty() && origin.rollback.is_none();
-    let adds_title =
-        origin.title.is_none() && changes.applies.listed.iter().any(|it| it.title.is_some());
+    let adds_title = origin.title.is_none()
+        && changes.applies.listed.iter().any(|change| change.title.is_some());
     let adds_nothing = is_first || (is_plain && !adds_title && changes.are_only(&commit));
     if origin.changes.is_some() || !adds_nothing {
         origin.changes = Some(changes);

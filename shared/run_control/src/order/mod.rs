@@ -161,8 +161,8 @@ impl<'a> Coordinator<'a> {
         }
     }
 
-    /// Finishes what an interrupted invocation has left undone for a preview: starts it, or ends it.
-    /// Returns whether it has ended.
+    /// Finishes what an interrupted invocation has left undone for a preview: starts it, or ends
+    /// it. Returns whether it has ended.
     async fn recover(&self, state: &StoredRun) -> Result<bool, StepError> {
         if self.now() - state.progress.updated < ABANDONED_AFTER {
             return Ok(false);

@@ -56,7 +56,7 @@ impl BoardClient<'_> {
         id: &RunId,
         open: &RunView<'_>,
     ) -> Result<Option<Origin>, RunStateError> {
-        let branch = view.board().settings_of(estate).and_then(|it| it.branch.clone());
+        let branch = view.board().settings_of(estate).and_then(|settings| settings.branch.clone());
         let Some((branch, sha)) = branch.zip(open.commit) else { return Ok(None) };
         let is_head = view.board().head(&branch).is_some_and(|head| head.commit == sha);
         let branch = Branch { repository: branch.repository, name: branch.branch };

@@ -60,7 +60,10 @@ pub(super) async fn estates(
             paths_digest: format!("{:.8}", derived_id(&paths).as_str()),
             stage: deployment.stages.position(&name),
             requires_approval: deployment.approvals(&name.0).required,
-            has_own_approval: deployment.stages.for_estate(&name).is_some_and(|it| it.own_approval),
+            has_own_approval: deployment
+                .stages
+                .for_estate(&name)
+                .is_some_and(|stage| stage.own_approval),
             is_paused: table.read_only,
         };
         let noted = board.settings_of(&name);
@@ -104,7 +107,8 @@ async fn has_records(
     deployment: &Deployment,
     estate: &EstateReference,
 ) -> Result<bool, StepError> {
-    let workspace = deployment.estate(&estate.0).ok().and_then(|it| it.workspace_name().ok());
+    let workspace =
+        deployment.estate(&estate.0).ok().and_then(|settings| settings.workspace_name().ok());
     let project = project_settings::Project::default();
     let name = workspace.and_then(|workspace| workspace.estate(&estate.0, &project).ok());
     let name = name.map_or_else(|| estate.clone(), EstateReference);

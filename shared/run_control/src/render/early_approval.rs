@@ -1,6 +1,6 @@
 //! Carries an approval over from a plan that a run made while it waited to its next plan.
 
-use super::planned::PlanJob;
+use super::plan_job::PlanJob;
 use super::record_paragraphs;
 use crate::review::{RenderedPlan, early};
 use run_model::approvers::{Allowed, Occasion, Refusal, may_approve};
@@ -30,7 +30,8 @@ pub(super) async fn approves(
     view: &View<'_>,
     plan: &FinalPlan<'_>,
 ) -> Result<Option<PlanDigest>, StepError> {
-    let (estate, run) = (&job.id.estate, &job.id.run);
+    let estate = &job.id.estate;
+    let run = &job.id.run;
     let Some(early) = step.states.early_approval(estate, run).await? else { return Ok(None) };
     let by = &early.principal;
     let digest = PlanDigest(early.digest.clone());
@@ -72,8 +73,12 @@ async fn objection(
     let occasion = if origin.hold.is_empty() { Occasion::Early } else { Occasion::Held };
     let refusal = may_approve(deployment, &estate.0, &early.approver(), occasion, &authors);
     let facts = Plan { digest: PlanDigest(early.digest.clone()), ..plan.facts.clone() };
-    let is_uncovered = job.needs_person(step, &View::new(&job.after(&facts)));
-    let has_own_approval = deployment.stages.for_estate(estate).is_some_and(|it| it.own_approval);
+    // The request may have died between its record and its news.
+    let mut after = job.after(&facts);
+    after.decide([&job.approval(&facts, &after)]);
+    let is_uncovered = job.needs_person(step, &View::new(&after));
+    let has_own_approval =
+        deployment.stages.for_estate(estate).is_some_and(|stage| stage.own_approval);
     let expiry = deployment.plan_expiry();
     let too_old = format!("it is more than {expiry} old");
     let objections = [

@@ -1,6 +1,6 @@
 //! Renders the plan that a run makes while it waits for other estates.
 
-use super::planned::PlanJob;
+use super::plan_job::PlanJob;
 use super::signed::{hold_by_plan, keep_endangered};
 use super::{plan_facts, rendering, review};
 use crate::notify::annotations::{downstream_warning, rollback_warning};

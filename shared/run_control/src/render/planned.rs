@@ -1,68 +1,21 @@
 //! Turns the response of a plan job into news for the board.
 
+use super::plan_job::PlanJob;
 use super::{early_plan, plan_facts, signed};
-use crate::order::describing::describe;
 use crate::usage;
-use run_model::board::{
-    Board, Cause, Concern, JobId, Kind, News, Plan, PlanResult, RunView, Tick, View,
-};
+use run_model::board::{Board, Cause, Concern, JobId, Kind, News, PlanResult, RunView, Tick, View};
 use run_model::carried::{History, pushes};
 use run_model::codes::NOT_ENABLED;
-use run_model::placement::Placement;
 use run_model::reference::PlanReference;
-use run_model::run::lifecycle::Turn;
 use run_step::error::StepError;
 use run_step::output::StepOutput;
 use run_step::step::Step;
-use run_store::history::stored_history::StoredHistory;
 use serde::Deserialize;
 use serde_json::Value;
 use vcs::host::RepositoryHosts;
 
 /// The most characters of a worker's code that are kept.
 const MAX_CODE_LENGTH: usize = 60;
-
-/// A plan job that has its response.
-pub(super) struct PlanJob<'a> {
-    pub(super) id: &'a JobId,
-    /// It does not know the response yet.
-    pub(super) board: &'a Board,
-    pub(super) history: StoredHistory<'a>,
-    pub(super) hosts: &'a RepositoryHosts,
-    concerns: Vec<(Tick, Concern)>,
-    /// Whether the plan shows that the run's pushes do not concern its estate. Its changes are then
-    /// drift, or were on the branch before the deployment first saw that.
-    pub(super) has_no_cause: bool,
-}
-
-impl PlanJob<'_> {
-    pub(super) fn news(&self, plan: Plan) -> News {
-        let concerns = self.concerns.clone();
-        News::Planned { job: self.id.clone(), plan, concerns, continues: true }
-    }
-
-    /// The board as it would be with this plan, if no other news came first.
-    pub(super) fn after(&self, plan: &Plan) -> Board {
-        let mut board = self.board.clone();
-        board.decide([&self.news(plan.clone())]);
-        board
-    }
-
-    /// Updates the run's origin and state from a board.
-    pub(super) async fn describe(
-        &self,
-        step: &mut Step<'_>,
-        view: &View<'_>,
-    ) -> Result<(), StepError> {
-        let deployment = &self.hosts.deployment;
-        Ok(describe(&step.states, deployment, self.history.on(view), &mut step.state).await?)
-    }
-
-    pub(super) fn needs_person(&self, step: &Step<'_>, view: &View<'_>) -> bool {
-        let placement = Placement::new(view, &self.hosts.deployment, &step.state.request);
-        placement.is_some_and(|it| matches!(it.turn, Turn::Waiting { needs_person: true, .. }))
-    }
-}
 
 /// `response` is untrusted. A worker that lies can reorder estates, but cannot pass a hold.
 pub(crate) async fn news(

@@ -1,7 +1,7 @@
 //! Connects the render step to "review once", the feature that lets a pull request's review approve
 //! the plan.
 
-use super::planned::PlanJob;
+use super::plan_job::PlanJob;
 use crate::notify::review_rules;
 use crate::order::Graph;
 use crate::review::{self, Contributions, RenderedPlan, ReviewOutcome};

@@ -1,7 +1,7 @@
 //! Verifies and renders a signed plan, and looks for an approval that it already has.
 
 use super::early_approval::{self, FinalPlan};
-use super::planned::PlanJob;
+use super::plan_job::PlanJob;
 use super::{automatic_revert, plan_facts, record, rendering, review};
 use crate::order::describing;
 use crate::origin::hold_by_commands;
@@ -9,7 +9,7 @@ use crate::review::{Contributions, RenderedPlan, early};
 use backends::RunError;
 use engine_model::plan::changes::Action;
 use engine_model::saved_plan::{PlanVerifier, PlannedCommit, SavedPlan, UnverifiedPlan};
-use run_model::board::{self, Kind, News, PlanDigest, Shown, View};
+use run_model::board::{self, Kind, News, PlanDigest, View};
 use run_model::estate_record::EstateRecord;
 use run_model::hold::{HoldReason, HoldReasons};
 use run_model::origin::Origin;
@@ -91,7 +91,7 @@ pub(super) async fn render(
             Some(Contributions::collect(&step.states, job.hosts, &step.state, history).await);
     }
     let authorship: Option<Authorship> =
-        contributions.as_ref().map(|it| it.authorship(&step.state));
+        contributions.as_ref().map(|found| found.authorship(&step.state));
 
     let masked = masks.applied_to(&plan.plan);
     let rendered = RenderedPlan { saved: plan, masked: &masked };
@@ -101,6 +101,7 @@ pub(super) async fn render(
         let plan = FinalPlan { plan: rendered, reference: &reference, authorship, facts: &facts };
         if let Some(digest) = Box::pin(early_approval::approves(step, job, &view, &plan)).await? {
             facts.digest = digest;
+            approvals.push(job.approval(&facts, &after));
             needs_person = false;
         }
     } else if kind == Kind::Revert {
@@ -115,9 +116,7 @@ pub(super) async fn render(
         && let Some(contributions) = &contributions
         && Box::pin(review::approves(step, job.hosts, contributions, rendered, &reference)).await?
     {
-        let shown = Shown::without_reasons(facts.digest.clone(), after.clock());
-        let (estate, run) = (job.id.estate.clone(), job.id.run.clone());
-        approvals.push(News::Approved { estate, run, shown });
+        approvals.push(job.approval(&facts, &after));
         needs_person = false;
     }
     // Its approval will also count for a later plan with the same changes.
@@ -209,7 +208,8 @@ pub(super) fn keep_endangered(origin: &mut Origin, plan: &SavedPlan, view: &View
     if !origin.options.is_empty() || outputs.any(|output| output.action == Action::Update) {
         return;
     }
-    let (estate, run) = (&origin.estate, &origin.run);
+    let estate = &origin.estate;
+    let run = &origin.run;
     let awaited = view.run(estate, run).map(|run| run.waiting_for).unwrap_or_default();
     let downstream = &mut origin.downstream;
     downstream.retain(|other| view.is_beyond(other, estate, run) && !awaited.contains(&other));

@@ -184,10 +184,13 @@ async fn upstream_authors(
 ) -> Result<BTreeSet<String>, RunStateError> {
     let Some(estate) = states.estate_of(id).await? else { return Ok(BTreeSet::new()) };
     let run = states.read_run(&estate, id).await?;
-    let push = run.commit().and_then(|it| history.view.board().push_of(history.name, &it.sha));
-    if estate == *history.name || push.is_some_and(|it| history.view.concerns(history.name, it)) {
+    let push =
+        run.commit().and_then(|commit| history.view.board().push_of(history.name, &commit.sha));
+    if estate == *history.name || push.is_some_and(|push| history.view.concerns(history.name, push))
+    {
         return Ok(BTreeSet::new());
     }
-    let authorship = states.rendering(&estate, id).await?.and_then(|it| it.authorship);
+    let authorship =
+        states.rendering(&estate, id).await?.and_then(|rendering| rendering.authorship);
     Ok(authorship.map_or_else(|| run.named_authors(), |authorship| authorship.logins))
 }

@@ -9,7 +9,7 @@ use super::news::{ChangedOutputs, JobId, News};
 use super::next::{Action, Step, next};
 use super::order::Order;
 use super::planning::{
-    learn_dependencies, note_approval, note_concerns, note_lapse, note_plan, note_postponement,
+    learn_dependencies, note_approval, note_concerns, note_plan, note_postponement,
 };
 use super::settings::{note_declared, note_restore, note_settings, reorder};
 use super::targets::{note_push, note_request};
@@ -92,11 +92,6 @@ impl Decision<'_> {
             News::Approved { estate, run, shown } => {
                 if let Some(at) = board.find_run(estate, run) {
                     note_approval(board, at, shown);
-                }
-            }
-            News::ApprovalLapsed { estate, run, at: until } => {
-                if let Some(at) = board.find_run(estate, run) {
-                    note_lapse(board, at, *until);
                 }
             }
             News::Declined { estate, run } => self.end_unapplied(estate, run, Outcome::Declined),

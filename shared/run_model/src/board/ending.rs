@@ -16,14 +16,13 @@ pub(super) fn admit(board: &mut Board, at: RunIndex) {
     let run = board.estates[at.estate].runs[at.run].clone();
     let target = use_attempt(board, at.estate, &run);
     let before = board.estates[at.estate].contents.clone();
-    let undone = board.between(at.estate, run.position.push, before.reached.reach);
-    let undone: Vec<Tick> = undone.map(|push| push.at).collect();
+    let undone = board.undone(at.estate, &run);
     let estate = &mut board.estates[at.estate];
     for push in undone {
         estate.mark(push, Setback::RolledBack, Some(run.number), job);
     }
     let contents = &mut estate.contents;
-    if run.position.push < contents.applied.push {
+    if run.position.push < contents.applied.push && !run.is_in_place {
         contents.applied = run.position.clone();
     }
     if run.position.reach > contents.reached.reach {
@@ -93,10 +92,8 @@ pub(super) fn end(
     let run = board.estates[index].runs.remove(at.run);
     if let Phase::Applying(admission) = &run.phase {
         let estate = &mut board.estates[index];
-        if matches!(
-            outcome,
-            Outcome::Succeeded | Outcome::Failed | Outcome::Stopped | Outcome::Lost
-        ) {
+        let is_refused = matches!(outcome, Outcome::Declined | Outcome::Refused | Outcome::Stale);
+        if !is_refused && *outputs != ChangedOutputs::NotBegun {
             estate.touched = now;
             estate.contents.is_destroyed =
                 run.kind == Kind::Destroy && outcome == Outcome::Succeeded;
@@ -196,6 +193,7 @@ fn tell_readers(
     let has_changed = match outputs {
         ChangedOutputs::Named(names) => !names.is_empty(),
         ChangedOutputs::Unknown => run.plan.as_ref().is_some_and(|plan| plan.changes_outputs),
+        ChangedOutputs::NotBegun => false,
     };
     if !has_changed {
         return;

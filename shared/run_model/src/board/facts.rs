@@ -163,6 +163,9 @@ pub(super) struct Run {
     pub(super) cause: Cause,
     pub(super) kind: Kind,
     pub(super) position: Position,
+    /// Whether it applies nothing of its commit, as a refresh or a destroy does.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_in_place: bool,
     pub(super) phase: Phase,
     /// The execution that has its job. During a decision, one that is ready for the next job.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -200,7 +203,6 @@ pub(super) struct Admission {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Approval {
     pub(super) digest: PlanDigest,
-    pub(super) shown_at: Tick,
     #[serde(with = "pairs")]
     pub(super) reasons: Reasons,
 }
@@ -303,6 +305,15 @@ impl Board {
         changes
     }
 
+    /// The pushes that an estate may have applied, and that a run would take back.
+    pub(super) fn undone(&self, estate: EstateIndex, run: &Run) -> Vec<Tick> {
+        if run.is_in_place {
+            return Vec::new();
+        }
+        let reached = self.estates[estate].contents.reached.reach;
+        self.between(estate, run.position.push, reached).map(|push| push.at).collect()
+    }
+
     /// Whether an estate lacks a push up to this one, or any other change.
     pub(super) fn is_behind(&self, estate: EstateIndex, reach: Tick) -> bool {
         let facts = &self.estates[estate];
@@ -372,6 +383,7 @@ impl Run {
             cause,
             kind,
             position,
+            is_in_place: false,
             phase: Phase::Waiting,
             plan_job: Tick::default(),
             is_early: false,

@@ -67,7 +67,7 @@ impl<'b> Rules<'b> {
         let is_upload = run.kind == Kind::Upload;
         let is_revert = run.kind == Kind::Revert;
         let reached = &facts.contents.reached.commit;
-        let is_unplaced = run.position.push == Tick::default();
+        let is_unplaced = run.position.push == Tick::default() && !run.is_in_place;
         let has_turn = !awaited.intersects(&place.up_to_stages);
         for (reason, holds) in [
             // The board cannot tell what such a commit lacks.
@@ -80,20 +80,22 @@ impl<'b> Rules<'b> {
             (Reason::SkipsStages, is_upload && !place.earlier_stages.is_empty()),
             (Reason::Restored, facts.is_restored),
             (Reason::OwnApproval, facts.settings.has_own_approval && has_turn && !is_revert),
-            (Reason::Objection, run.plan.as_ref().is_some_and(|plan| plan.has_objection)),
         ] {
             if holds {
                 reasons.insert(reason, Extent::default());
             }
+        }
+        if run.plan.as_ref().is_some_and(|plan| plan.has_objection) {
+            // Any later apply may have given it another cause.
+            reasons.entry(Reason::Objection).or_default().newest = facts.touched;
         }
         if let Some(kind) = facts.contents.apart
             && !(is_upload && kind == Kind::Upload)
         {
             reasons.insert(Reason::UndoesRun(kind), Extent::default());
         }
-        let mut undone = board.between(estate, run.position.push, facts.contents.reached.reach);
-        if let Some(push) = undone.next_back() {
-            reasons.entry(Reason::UndoesPush).or_default().newest = push.at;
+        if let Some(push) = board.undone(estate, run).pop() {
+            reasons.entry(Reason::UndoesPush).or_default().newest = push;
         }
         if changes.first().is_some_and(|oldest| *oldest <= facts.held_until) {
             reasons.entry(Reason::OpenChange).or_default().newest = facts.held_until;

@@ -52,12 +52,6 @@ pub enum News {
         run: RunId,
         shown: Shown,
     },
-    /// The approval that the run had at this time has expired, or its approver has lost the right.
-    ApprovalLapsed {
-        estate: EstateReference,
-        run: RunId,
-        at: Tick,
-    },
     /// A person has rejected or cancelled a run. It is ignored once the apply is admitted: that job
     /// then ends as declined or stopped.
     Declined {
@@ -207,4 +201,6 @@ pub enum ChangedOutputs {
     Named(BTreeSet<String>),
     /// All count as changed, if the plan changes any.
     Unknown,
+    /// The apply has not begun, so it has changed no object either.
+    NotBegun,
 }

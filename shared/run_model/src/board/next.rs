@@ -69,8 +69,9 @@ fn step(rules: &Rules<'_>, estate: EstateIndex, run: &Run, is_busy: bool) -> Opt
             PlanResult::Failed => Some(Step::End(Outcome::Failed)),
             PlanResult::Empty => Some(Step::End(Outcome::Succeeded)),
             PlanResult::Changes => {
-                let must_wait =
-                    facts.settings.is_paused || rules.needs_person(estate, run, &awaited);
+                let must_wait = facts.settings.is_paused
+                    || rules.needs_person(estate, run, &awaited)
+                    || rules.waits.may_have_unknown_reader(estate, run);
                 (!must_wait).then_some(Step::Apply)
             }
         },
@@ -82,6 +83,11 @@ fn is_replaced(rules: &Rules<'_>, estate: EstateIndex, run: &Run, awaited: &Esta
     let board = rules.waits.board;
     let target = board.target(estate).push;
     if run.kind != Kind::Full || !board.has_between(estate, run.position.reach, target) {
+        return false;
+    }
+    // If new settings turn out to change nothing, they need not hold the newer push.
+    let may_be_empty = run.plan.as_ref().is_none_or(|plan| plan.result == PlanResult::Empty);
+    if run.cause == Cause::Settings && may_be_empty {
         return false;
     }
     // The readers may move on to the newer push, and must not apply it first.

@@ -138,33 +138,14 @@ pub(super) fn note_approval(board: &mut Board, at: RunIndex, shown: &Shown) {
         return;
     }
     run.approval.take_if(|approval| approval.digest != shown.digest);
-    let approval = run.approval.get_or_insert_with(|| Approval {
-        digest: shown.digest.clone(),
-        shown_at: shown.at,
-        reasons: Reasons::new(),
-    });
-    approval.shown_at = approval.shown_at.max(shown.at);
+    let approval = run
+        .approval
+        .get_or_insert_with(|| Approval { digest: shown.digest.clone(), reasons: Reasons::new() });
     for (reason, extent) in &shown.reasons {
         let estates = extent.estates.clone().within(&valid);
         approval.reasons.entry(*reason).or_default().add(&estates, extent.newest);
     }
     if shown.lifted.intersects(&valid) {
         run.lifted.add(&shown.lifted.clone().within(&valid), shown.at);
-    }
-}
-
-/// Drops a run's approval, unless a person has seen the run after `until`.
-pub(super) fn note_lapse(board: &mut Board, at: RunIndex, until: Tick) {
-    let run = &board.estates[at.estate].runs[at.run];
-    let is_seen_since = run.approval.as_ref().is_some_and(|approval| approval.shown_at > until);
-    if run.is_applying() || is_seen_since || until < run.approvals_since {
-        return;
-    }
-    let now = board.tick();
-    let run = &mut board.estates[at.estate].runs[at.run];
-    run.approval = None;
-    run.approvals_since = now;
-    if !run.is_requested() {
-        run.lifted = Extent::default();
     }
 }

@@ -4,7 +4,7 @@ use super::facts::{Board, Estate};
 use super::jobs::Job;
 use super::news::EstateSettings;
 use super::statuses::{Change, EstateStatus, RunStatus, View};
-use super::terms::{BranchName, Cause, Reason, Setback, Tick};
+use super::terms::{BranchName, Cause, Kind, Reason, Setback, Tick};
 use crate::reference::EstateReference;
 use crate::used_outputs::UsedOutputs;
 use engine_model::environment::identifiers::RunId;
@@ -95,7 +95,7 @@ impl Board {
         let pin = estate.pin.as_ref()?;
         let mut later = self.between(index, pin.push, self.clock);
         let is_undone = later.any(|push| has_mark(estate, push.at, Setback::RolledBack));
-        pin.commit.as_deref().filter(|_| is_undone)
+        if is_undone { pin.commit.as_deref() } else { None }
     }
 
     pub fn is_destroyed(&self, name: &EstateReference) -> bool {
@@ -174,7 +174,10 @@ impl<'b> View<'b> {
     /// The reasons other than setbacks that would hold any full run of an estate's head.
     pub fn lasting_reasons(&self, name: &EstateReference) -> Vec<Reason> {
         let Some((index, _, estate)) = self.board.estates.get_full(name) else { return Vec::new() };
-        let mut reasons = Vec::from_iter(estate.contents.apart.map(Reason::UndoesRun));
+        // Without a branch, only another upload can follow an upload.
+        let has_branch = estate.settings.branch.is_some();
+        let apart = estate.contents.apart.filter(|kind| has_branch || *kind != Kind::Upload);
+        let mut reasons = Vec::from_iter(apart.map(Reason::UndoesRun));
         let changes = self.board.carried(index, self.board.clock);
         if changes.first().is_some_and(|oldest| *oldest <= estate.held_until) {
             reasons.push(Reason::OpenChange);
@@ -183,6 +186,12 @@ impl<'b> View<'b> {
             reasons.push(Reason::Restored);
         }
         reasons
+    }
+
+    pub fn is_downstream(&self, name: &EstateReference, upstream: &EstateReference) -> bool {
+        let estates = &self.board.estates;
+        let indexes = estates.get_index_of(name).zip(estates.get_index_of(upstream));
+        indexes.is_some_and(|(index, of)| self.rules.waits.order[of].downstream.contains(index))
     }
 
     /// Whether an estate may have applied a push that another's open run lacks.

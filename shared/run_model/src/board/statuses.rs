@@ -147,7 +147,7 @@ impl<'b> View<'b> {
         let estate = &self.board.estates[index];
         let run = &estate.runs[at.run];
         let changes = self.board.carried(index, run.position.reach);
-        let undone = self.board.between(index, run.position.push, estate.contents.reached.reach);
+        let undone = self.board.undone(index, run);
         let mut awaited = EstateSet::default();
         let mut reasons = Reasons::new();
         if !run.is_applying() {
@@ -162,7 +162,7 @@ impl<'b> View<'b> {
             kind: run.kind,
             cause: &run.cause,
             commit: run.position.commit.as_deref(),
-            undoes: undone.filter_map(|push| self.push(push.at)).collect(),
+            undoes: undone.into_iter().filter_map(|push| self.push(push)).collect(),
             applies: changes.iter().map(|change| self.change(index, *change)).collect(),
             follows: estate.follows.values().flat_map(|followed| &followed.run).collect(),
             waiting_for: self.names(&awaited),

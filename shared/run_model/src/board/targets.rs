@@ -111,6 +111,7 @@ pub(super) fn note_request(board: &mut Board, order: &Order, request: &Request) 
             continue;
         }
         run.position = position(board, index, &request.commit);
+        run.is_in_place = request.commit == RequestedCommit::Applied && run.kind != Kind::Revert;
         if let Some(saved) = &request.saved_plan {
             learn_dependencies(board, index, &saved.plan.dependencies);
             if saved.job <= board.estates[index].touched || saved.job > change {
@@ -128,6 +129,8 @@ pub(super) fn note_request(board: &mut Board, order: &Order, request: &Request) 
                 estates: idle_upstream(board, order, index, &run, &named),
                 newest: change,
             };
+        } else if request.kind == Kind::Upload {
+            supersede(board, index, |older| older.kind == Kind::Upload && !older.is_applying());
         }
         board.estates[index].runs.push(run);
     }

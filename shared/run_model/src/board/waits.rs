@@ -1,7 +1,7 @@
 //! Which estates a run waits for: those before it, and for a removal its readers.
 
 use super::estate_set::{EstateIndex, EstateSet};
-use super::facts::{Board, Run};
+use super::facts::{Board, Phase, Run};
 use super::order::Order;
 use super::terms::{Extent, Kind, Removal, Tick};
 use std::borrow::Cow;
@@ -157,9 +157,24 @@ impl<'b> Waits<'b> {
         let readers = self.concerned_readers(estate, run);
         let mut creators = plan.deletes.iter().filter_map(|name| self.creators.get(name.as_str()));
         let is_move = creators.any(|creators| creators.intersects(&readers));
-        // After a destroy, the run's next plan will create everything.
-        let is_destroyed = self.board.estates[estate].contents.is_destroyed;
-        (run.kind == Kind::Full && !is_move && !is_destroyed).then_some(removal)
+        // A void plan says nothing about the next one, which may create objects.
+        let is_void = run.plan_job <= self.board.estates[estate].touched;
+        let is_current = run.is_applying() || (!is_void && run.phase != Phase::Planning);
+        (run.kind == Kind::Full && !is_move && is_current).then_some(removal)
+    }
+
+    /// Whether a removal may have a reader that only another estate's job will show. New settings
+    /// may have renamed the estate that such a reader knew.
+    pub(super) fn may_have_unknown_reader(&self, estate: EstateIndex, run: &Run) -> bool {
+        if self.removal(estate, run).is_none() {
+            return false;
+        }
+        let follows = self.board.estates[estate].follows.iter();
+        let settings = follows.filter(|(_, followed)| followed.run.is_none());
+        let settings: Vec<Tick> = settings.map(|(change, _)| *change).collect();
+        let others = self.lacking(&settings);
+        let others = others.iter().filter(|other| *other != estate);
+        others.flat_map(|other| &self.board.estates[other].runs).any(|run| run.job().is_some())
     }
 
     /// The readers that have to go before a run, because it is a removal.

@@ -57,6 +57,8 @@ pub enum Turn {
         waiting_for: Option<AwaitedEstate>,
         /// The earlier stage of that estate.
         stage: Option<String>,
+        /// Whether that estate is downstream.
+        is_reader: bool,
         is_paused: bool,
         /// Whether it makes a plan meanwhile.
         is_planning: bool,
@@ -170,15 +172,17 @@ pub fn place<R>(state: &mut Run<R>, turn: &Turn) {
     let progress = &mut state.progress;
     progress.waiting_for = None;
     progress.held_by_stage = None;
+    progress.waits_for_reader = false;
     progress.is_paused = false;
     progress.plans_early = false;
     state.status = match turn {
         Turn::Admitted => Approved,
         Turn::Planning if state.status == WaitingForApproval => Planned,
         Turn::Planning => state.status,
-        Turn::Waiting { needs_person, waiting_for, stage, is_paused, is_planning } => {
+        Turn::Waiting { needs_person, waiting_for, stage, is_reader, is_paused, is_planning } => {
             progress.waiting_for.clone_from(waiting_for);
             progress.held_by_stage.clone_from(stage);
+            progress.waits_for_reader = *is_reader;
             progress.is_paused = *is_paused;
             progress.plans_early = *is_planning;
             match state.status {

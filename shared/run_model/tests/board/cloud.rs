@@ -79,6 +79,13 @@ impl Cloud {
         self.0.get_mut(&estate).unwrap().insert(address, object);
     }
 
+    /// Once an estate matches an older commit, no later one is the source of its own objects.
+    pub(crate) fn forget_sources_after(&mut self, estate: Estate, commit: Commit) {
+        for (address, object) in self.0.get_mut(&estate).unwrap() {
+            object.source.take_if(|source| !address.is_input() && *source > commit);
+        }
+    }
+
     /// What a commit asks for, given the present outputs.
     pub(crate) fn configured(
         &self,

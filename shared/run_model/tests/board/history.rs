@@ -47,6 +47,8 @@ pub(crate) struct Veto {
     pub(crate) binds: Estates,
     /// It ends if that estate gets exactly these objects after all.
     lifted_by: Option<BTreeMap<Address, u32>>,
+    /// A failure also ends if a retry of this very commit succeeds, whatever its inputs are then.
+    failed_commit: Option<Commit>,
 }
 
 #[derive(Debug)]
@@ -245,7 +247,9 @@ impl History {
         }
         let lifted_by = Some(values(wanted));
         let time = self.tick();
-        self.vetoes.push(Veto { trouble, place: estate, time, commits, binds, lifted_by });
+        let failed_commit = (trouble == Trouble::Failed).then_some(commit);
+        let place = estate;
+        self.vetoes.push(Veto { trouble, place, time, commits, binds, lifted_by, failed_commit });
     }
 
     /// A person takes an estate back from one commit to another.
@@ -255,7 +259,15 @@ impl History {
         let mut binds = self.after(estate);
         binds.insert(estate);
         let trouble = Trouble::RolledBack;
-        self.vetoes.push(Veto { trouble, place: estate, time, commits, binds, lifted_by: None });
+        self.vetoes.push(Veto {
+            trouble,
+            place: estate,
+            time,
+            commits,
+            binds,
+            lifted_by: None,
+            failed_commit: None,
+        });
     }
 
     /// A declined rollback no longer stands, except in the estates that have begun to apply it.
@@ -282,8 +294,12 @@ impl History {
         let now = self.tick();
         let objects = values(&proposal.wanted);
         let inputs = self.repository.inputs(commit, estate);
-        self.vetoes
-            .retain(|veto| veto.place != estate || veto.lifted_by.as_ref() != Some(&objects));
+        self.vetoes.retain(|veto| {
+            let is_lifted =
+                veto.lifted_by.as_ref() == Some(&objects) || veto.failed_commit == Some(commit);
+            veto.place != estate || !is_lifted
+        });
+        self.cloud.forget_sources_after(estate, commit);
         let edits: Vec<Commit> =
             self.repository.blocks(commit, estate).map(|(_, edited)| edited).collect();
         let life = self.life(estate);

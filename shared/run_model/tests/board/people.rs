@@ -208,11 +208,7 @@ pub(crate) fn operate(world: &mut World, open_pages: &mut Vec<(News, Deed)>) -> 
         let estate = world.name(page.estate);
         match choice {
             0..18 => world.decline(&page),
-            18..22 => world.send(News::Expired { estate, run: page.run }),
-            22..24 => {
-                let news = News::ApprovalLapsed { estate, run: page.run, at: world.board.clock() };
-                return world.decide(vec![(news, Deed::None)]);
-            }
+            18..24 => world.send(News::Expired { estate, run: page.run }),
             _ => {
                 let queued: Vec<_> = pages
                     .into_iter()

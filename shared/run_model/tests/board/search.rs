@@ -13,6 +13,9 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 const GATE_SEEDS: Range<u64> = 0..40;
+/// Seeds in which a command is interrupted twice, an estate is renamed during a removal, and a
+/// rollback makes the plan of a removal void.
+const RARE_SEEDS: [u64; 4] = [4_008_352, 4_010_442, 4_011_262, 4_013_091];
 const STEPS: usize = 130;
 
 fn some_estates(dice: &mut Dice, percent: usize) -> Estates {
@@ -190,10 +193,12 @@ fn converge(world: &mut World) -> Verdict {
     require(commits.iter().all(|(_, status)| *status != CommitStatus::Pending), "pending for ever")
 }
 
-fn seeds() -> Range<u64> {
-    let Ok(seeds) = std::env::var("BOARD_SEEDS") else { return GATE_SEEDS };
+fn seeds() -> Vec<u64> {
+    let Ok(seeds) = std::env::var("BOARD_SEEDS") else {
+        return GATE_SEEDS.chain(RARE_SEEDS).collect();
+    };
     let (first, end) = seeds.split_once("..").unwrap();
-    first.parse().unwrap()..end.parse().unwrap()
+    (first.parse::<u64>().unwrap()..end.parse().unwrap()).collect()
 }
 
 #[test]

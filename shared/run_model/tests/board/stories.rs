@@ -608,3 +608,44 @@ fn a_reader_waits_for_an_estate_that_is_destroyed_while_its_removal_waits() {
     }
     assert!(story.page(StagingDb).is_waiting);
 }
+
+#[test]
+fn a_newer_upload_replaces_one_that_waits() {
+    let mut story = Story::new(&[Shared]);
+    let mut runs = Vec::new();
+    for _ in 0..2 {
+        story.0.request_in_place(Shared, Kind::Upload);
+        story.wait();
+        runs.push(story.page(Shared).run);
+    }
+    let waiting: Vec<_> = story.0.pages().into_iter().map(|page| page.run).collect();
+    assert_eq!(waiting, runs[1..]);
+}
+
+#[test]
+fn a_destroy_after_half_an_apply_is_no_rollback() {
+    let mut story = Story::new(&[]);
+    story.push(&[set(StagingApp, Resource(0), 2), set(StagingApp, FailsToApply, 2)]);
+    story.0.request_in_place(StagingApp, Kind::Destroy);
+    story.wait();
+    let name = story.0.name(StagingApp);
+    let run = story.page(StagingApp).run;
+    assert_eq!(View::new(&story.0.board).run(&name, &run).unwrap().undoes, []);
+}
+
+#[test]
+fn a_destroy_that_fails_before_it_begins_holds_nothing() {
+    let mut story = Story::new(&[]);
+    story.0.habits.refusal = Some(Outcome::Failed);
+    story.0.request_in_place(ProdApp, Kind::Destroy);
+    story.finish();
+    assert_eq!(story.status(ProdApp), UpToDate);
+}
+
+#[test]
+fn new_settings_that_change_nothing_hold_no_push_however_soon_it_comes() {
+    let mut story = Story::new(&[]);
+    story.0.configure(|layout| *layout.renamings.entry(ProdApp).or_default() += 1).unwrap();
+    story.push(&[set(ProdApp, Resource(0), 2)]);
+    assert!(story.is_done());
+}

@@ -156,7 +156,7 @@ fn apply(world: &mut World, job: &Job) {
         refusal = Some(world.dice.pick(&[Outcome::Declined, Outcome::Refused, Outcome::Stale]));
     }
     if let Some(outcome) = refusal {
-        return end(world, job, outcome, ChangedOutputs::Named(BTreeSet::new()));
+        return end(world, job, outcome, ChangedOutputs::NotBegun);
     }
     let trail = world.trails[&job.id.run].clone();
     let proposal = trail.proposal.unwrap();

@@ -335,10 +335,6 @@ impl World {
             (News::Approved { run, .. }, Deed::Reviewed(digest)) => {
                 self.history.reviews.insert((run.clone(), digest));
             }
-            (News::ApprovalLapsed { run, .. }, _) => {
-                self.history.looks.retain(|(other, _), _| other != run);
-                self.history.reviews.retain(|(other, _)| other != run);
-            }
             (News::Requested(request), Deed::Requested { commit, saved }) => {
                 let mut estates = Estates::new();
                 for (name, run) in &request.runs {

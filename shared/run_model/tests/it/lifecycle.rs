@@ -51,6 +51,7 @@ fn waiting(needs_person: bool) -> Event {
         needs_person,
         waiting_for: None,
         stage: None,
+        is_reader: false,
         is_paused: false,
         is_planning: false,
     })

@@ -72,7 +72,9 @@ fn states() -> Map<String, Value> {
     let mut states = states_of_both_sets();
     states.retain(|name, _| !name.starts_with("Protected"));
     for name in SELECTIONS {
-        let rule = states[name]["Choices"].as_array_mut().unwrap().remove(0);
+        let rules = states[name]["Choices"].as_array_mut().unwrap();
+        let position = rules.iter().position(|rule| rule["Variable"] == "$.protected").unwrap();
+        let rule = rules.remove(position);
         let next = format!("Protected{name}");
         assert_eq!(rule, json!({"Variable": "$.protected", "IsPresent": true, "Next": next}));
     }

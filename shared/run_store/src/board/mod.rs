@@ -34,8 +34,8 @@ impl<'a> BoardStore<'a> {
         Current::read(self.states).await?.board()
     }
 
-    /// For a reader that decides nothing about the order. It gets an empty board in the place of one
-    /// that does not exist or cannot be used.
+    /// For a reader that decides nothing about the order. It gets an empty board in the place of
+    /// one that does not exist or cannot be used.
     pub async fn read_or_empty(self) -> Result<Board, records::StoreError> {
         match self.read().await {
             Ok(board) => Ok(board),

@@ -18,9 +18,9 @@ pub struct Edit<'e> {
 }
 
 impl RunStates {
-    /// The estates that an edit may affect. It reads at most `max_reads` estates' records and as many
-    /// records of previews, besides those that the caches hold. An estate whose records are not
-    /// read counts as affected.
+    /// The estates that an edit may affect. It reads at most `max_reads` estates' records and as
+    /// many records of previews, besides those that the caches hold. An estate whose records are
+    /// not read counts as affected.
     pub async fn affected_estates(
         &self,
         deployment: &Deployment,

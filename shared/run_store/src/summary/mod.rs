@@ -24,6 +24,7 @@ use run_model::author::{Author, short_name};
 use run_model::codes::{NOT_ENABLED, UNTOUCHED};
 use run_model::counts::{ChangeCounts, PlanCounts, RecordChanges};
 use run_model::deployment::PlanExpiry;
+use run_model::explanation::END_OF_PAUSE;
 use run_model::headline::{Subject, headline, subject};
 use run_model::kind::RunKind;
 use run_model::person::PlanAuthors;
@@ -73,6 +74,9 @@ pub struct RunSummary {
     pub status: Status,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub waits_for_upstream: bool,
+    /// Whether it waits because its estate is `read_only`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_paused: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<String>,
     pub requested: i64,
@@ -101,8 +105,8 @@ impl RunSummary {
         let request = state.unverified_request();
         let (changes, record_changes) = PlanCounts::split(state.progress.changes);
         let is_waiting = state.status() == Status::WaitingForApproval;
-        let applied = request.changes.iter().filter(|_| state.status().is_success());
-        let carried = applied.flat_map(|changes| &changes.carried);
+        let applied = if state.status().is_success() { request.changes.as_ref() } else { None };
+        let carried = applied.into_iter().flat_map(|changes| &changes.carried);
         RunSummary {
             run: state.id.clone(),
             mode: request.mode(),
@@ -116,6 +120,7 @@ impl RunSummary {
             is_partial: request.options.is_partial(),
             status: state.status(),
             waits_for_upstream: state.progress.waiting_for.is_some() && !state.status().is_final(),
+            is_paused: state.progress.is_paused && !state.status().is_final(),
             code: state.progress.code.clone(),
             requested: request.requested,
             updated: state.progress.updated,
@@ -143,7 +148,7 @@ impl RunSummary {
         let detail = StatusDetail {
             is_drift_check: self.mode == Mode::Drift,
             code: self.code.as_deref(),
-            awaited: is_queued.then_some("another run"),
+            awaited: is_queued.then_some(if self.is_paused { END_OF_PAUSE } else { "another run" }),
         };
         PlainStatus::new(self.status, detail)
     }

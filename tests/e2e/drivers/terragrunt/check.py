@@ -181,6 +181,9 @@ def a_changed_output_reaches_the_last_unit(repository):
     (repository.root / "modules/thing/uncommitted.tf").write_text('resource "terraform_data" "uncommitted" {}\n')
     assert "No changes." in repository.submit("app")
     (repository.root / "modules/thing/uncommitted.tf").unlink()
+    # Without webhooks, a run for changed outputs plans the commit that was last submitted.
+    for estate in ("db", "app"):
+        assert "No changes." in repository.submit(estate, "-apply")
     repository.commit({"net/terragrunt.hcl": unit("new")})
     repository.run(PLUMB, "-estate=net", "submit", "-apply", "main")
     for estate in ("net", "db", "app"):

@@ -86,7 +86,8 @@ struct Planned {
 
 /// Prints a [`Checked`] as JSON, for the parent process.
 pub(super) async fn run(session: &Session) -> Result<u8, Failure> {
-    let Planned { mut outcome, suspects, coverage } = plan(session).await?;
+    let Planned { mut outcome, suspects, coverage } =
+        plan(session).await.map_err(without_variable_flags)?;
     handlers::drift::mark_copies_of_secrets(&mut outcome.saved.plan);
     let suspected = unconfigured(&outcome.saved, suspects.iter().map(|suspect| &suspect.change));
     let mut findings = classify(&outcome.saved);
@@ -144,9 +145,8 @@ async fn plan(session: &Session) -> Result<Planned, Failure> {
     }
     signals::listen(session.stop.clone(), session.reporter.clone(), signals::CHANGES);
     let (source, mut diagnostics) = session.configuration()?;
-    let (variables, variable_diagnostics) = variables::values(session, &source, Vec::new(), false)
-        .await
-        .map_err(without_variable_flags)?;
+    let (variables, variable_diagnostics) =
+        variables::values(session, &source, Vec::new(), false).await?;
     diagnostics.extend(variable_diagnostics);
     let sources = source.configuration.sources.clone();
     let estate =

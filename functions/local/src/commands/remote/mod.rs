@@ -150,7 +150,7 @@ async fn confirm_plan(
                 "It is waiting for another run. To end it, and any early approval, use \"{PLUMB} cancel {run}\"."
             ),
             Some(upstream) => format!(
-                "It is waiting for {}the estate {}, and will be planned after that has applied its changes. Approve that run first if it needs an approval, or approve both with \"{PLUMB} rollout -approve\".",
+                "It is waiting for {}the estate {}, and will be planned after that has applied its changes. Approve that run first if it needs an approval, or approve both with \"{PLUMB} rollout -approve\". To go ahead of a run that has failed or was cancelled, submit this estate again.",
                 upstream.run.as_ref().map(|run| format!("run {run} of ")).unwrap_or_default(),
                 upstream.estate
             ),

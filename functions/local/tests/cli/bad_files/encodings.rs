@@ -39,7 +39,9 @@ fn windows_1252(text: &str) -> Vec<u8> {
 
 #[test]
 fn a_state_with_a_byte_order_mark_is_migrated() {
-    for content in unicode(STATE) {
+    // Converting a file that has a mark adds a second one.
+    let converted = both_orders(&format!("\u{feff}\u{feff}{STATE}"));
+    for content in unicode(STATE).into_iter().chain(converted) {
         let scene = Scene::new(&[("main.tf", "")]);
         scene.write("pulled.json", &content);
         scene.succeed(&["migrate", "-state=pulled.json"]);

@@ -1,6 +1,6 @@
 //! The stored `prevent_destroy` and `destroy = false` in a deployment.
 
-use super::{Laptop, PLUMB, archive_with, sha};
+use super::{Laptop, PLUMB, SECRET, archive_with, sha};
 use crate::scene::flat;
 use serde_json::json;
 use test_servers::Page;
@@ -30,10 +30,11 @@ fn a_push_that_only_changes_protection_is_applied() {
         });
         laptop.github.put("/repos/acme/infra/compare/", Page::json(range.to_string()));
         laptop.move_branch(&sha(commit));
-        let run = serving.pushed(&sha(commit));
-        let waiting = serving.reaches(&run, &grace, "waiting_for_approval");
-        serving.approve(&run, &grace, &waiting);
-        serving.reaches(&run, &grace, "applied");
+        let (_, started) = serving.push_after(Some(&sha(before)), &sha(commit), SECRET);
+        let run = started["runs"][0].as_str().unwrap();
+        let waiting = serving.reaches(run, &grace, "waiting_for_approval");
+        serving.approve(run, &grace, &waiting);
+        serving.reaches(run, &grace, "applied");
         laptop.scene.write("network/main.tf", b"");
         let dialect = [("PLUMB__LANGUAGE__DIALECT", "terraform")];
         let planned = laptop.scene.run_with(&["-chdir=network", "plan"], &dialect, "");

@@ -137,7 +137,9 @@ fn all_estates_are_submitted_in_their_order() {
     let team = Team::new(&estates);
     team.commit(&[("network", TWO), ("app", TWO)]);
     let runs = succeed(&team, &["submit", "-all", "-apply", "-json"]).json()["runs"].clone();
-    let app = team.run_where("app", |run| run["waiting_for"]["run"] == runs[0]["run"]);
+    let app = team.run_where("app", |run| {
+        run["kind"] == "submitted" && run["waiting_for"]["run"] == runs[0]["run"]
+    });
     assert_eq!(runs[1], json!({"estate": "app", "run": app["run"]}));
 
     plumb(&team, "olga", &["submit", "-all", "-destroy"]).assert_refused("is for one estate");

@@ -21,6 +21,7 @@ use http::request::Builder;
 use http::{Method, Request, Response, StatusCode};
 use percent_encoding::percent_decode_str;
 use quick_xml::Reader;
+use quick_xml::errors::IllFormedError;
 use quick_xml::escape::unescape;
 use quick_xml::events::Event;
 use std::collections::BTreeSet;
@@ -305,6 +306,7 @@ struct ListingPage {
 
 impl ListingPage {
     fn parse(xml: &str) -> quick_xml::Result<ListingPage> {
+        const ROOT: &str = "EnumerationResults";
         let mut page = ListingPage::default();
         let mut reader = Reader::from_str(xml);
         loop {
@@ -316,7 +318,8 @@ impl ListingPage {
                     let marker = unescape(&reader.read_text(tag.name())?)?.into_owned();
                     page.next_marker = (!marker.is_empty()).then_some(marker);
                 }
-                Event::Eof => return Ok(page),
+                Event::End(tag) if &*tag == ROOT => return Ok(page),
+                Event::Eof => return Err(IllFormedError::MissingEndTag(ROOT.to_owned()).into()),
                 _ => {}
             }
         }

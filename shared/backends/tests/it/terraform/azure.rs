@@ -139,7 +139,7 @@ async fn a_key_names_the_blob_that_terraform_wrote() {
         ("./net", "<Name>./net</Name>", "/states/.%2Fnet"),
     ] {
         scene.respond("GET ", 200, STATE);
-        scene.respond("comp=list", 200, listed);
+        scene.respond("comp=list", 200, listing(listed));
         assert_eq!(scene.read(&backend(json!({ "key": given })), &key).await, Ok(true));
         assert_eq!(scene.request("GET ").uri().path(), path);
     }
@@ -152,12 +152,18 @@ async fn workspaces_come_from_every_page_of_a_listing() {
         <Blob><Name>netenv:a&amp;lt;é&#x21;</Name><Properties/></Blob></Blobs>\
         <NextMarker>&#x32;</NextMarker></EnumerationResults>";
     scene.respond("comp=list", 200, first);
-    scene.respond("marker=2", 200, "<Name>netenv:b</Name><NextMarker></NextMarker>");
+    scene.respond("marker=2", 200, listing("<Name>netenv:b</Name><NextMarker></NextMarker>"));
     let reader = scene.reader(&[("ARM_ACCESS_KEY", "a2V5")]);
     let workspaces = reader.workspaces(&backend(json!({}))).await.unwrap();
     assert_eq!(Vec::from_iter(workspaces), ["a&lt;é!", "b"]);
 
-    scene.respond("marker=2", 200, "<Blobs><Blob><Name>netenv:");
-    let error = reader.workspaces(&backend(json!({}))).await.unwrap_err();
-    assert!(error.to_string().contains("the list of blobs is not valid XML"), "{error}");
+    for cut in ["", "<EnumerationResults><Blobs>", "<EnumerationResults><Name>netenv:"] {
+        scene.respond("marker=2", 200, cut);
+        let error = reader.workspaces(&backend(json!({}))).await.unwrap_err();
+        assert!(error.to_string().contains("the list of blobs is not valid XML"), "{error}");
+    }
+}
+
+fn listing(content: &str) -> String {
+    format!("<EnumerationResults>{content}</EnumerationResults>")
 }

@@ -2,24 +2,17 @@
 //! the earlier ones that it has included, and the later ones that it has undone.
 
 use super::combined_status::progress_of;
-use super::message::{Body, Message};
 use super::progress::Progress;
 use super::pull_request::PullRequest;
 use super::slot::{self, Position};
-use super::{DeliveryError, Outbox, Retry, Sender, combined, combined_status};
-use crate::notify::Report;
+use super::{DeliveryError, Sender, combined_status};
 use crate::notify::host_update::StatusUpdate;
-use crate::notify::notifier::{Notifier, NotifyError};
 use crate::notify::recipients::can_write;
-use crate::notify::sweep_report::SweepReport;
-use async_trait::async_trait;
 use engine_model::environment::identifiers::RunId;
 use run_model::board;
 use run_model::link::link;
 use run_model::reference::Mode;
-use run_model::run::Run;
 use run_model::source::Commit;
-use run_model::status::Status;
 use run_store::tally::{Event, TallyId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
@@ -36,11 +29,11 @@ pub(super) struct Carried {
     /// The run, or the check, that has caused it.
     pub(super) run: RunId,
     /// The run's estate.
-    estate: Option<String>,
+    pub(super) estate: Option<String>,
     /// Any commit of the branch.
     pub(super) commit: Commit,
     #[serde(default)]
-    hashes: Vec<String>,
+    pub(super) hashes: Vec<String>,
 }
 
 impl Carried {
@@ -126,83 +119,5 @@ impl Carried {
             slot::publish_status(sender, &*host, &position, commit, &status).await?;
         }
         Ok(has_comment)
-    }
-}
-
-impl Outbox {
-    /// Updates the combined statuses of commits. `check` names the execution.
-    pub(crate) async fn refresh_commits(
-        &self,
-        check: &RunId,
-        commits: Vec<Commit>,
-    ) -> Option<NotifyError> {
-        let mut results = Vec::new();
-        for commit in commits.into_iter().filter(|it| self.has_combined_status(&it.repository)) {
-            let hashes = vec![commit.sha.clone()];
-            let carried = Carried { run: check.clone(), estate: None, commit, hashes };
-            results.push(self.send_carried(carried, Retry::NewExecution).await);
-        }
-        combined(results)
-    }
-
-    /// Updates the statuses of the earlier commits of a run that may wait for a long time.
-    pub(crate) async fn refresh_carried(&self, state: &Run) -> Option<NotifyError> {
-        let commits = state.request.changes.iter().flat_map(|changes| &changes.carried);
-        let edits = commits.filter(|commit| commit.changes_estate);
-        let hashes: Vec<String> = edits.map(|commit| commit.sha.clone()).collect();
-        if hashes.is_empty() {
-            return None;
-        }
-        let estate = Some(state.estate.0.to_string());
-        let carried =
-            Carried { run: state.id.clone(), estate, commit: state.commit()?.clone(), hashes };
-        self.send_carried(carried, Retry::NewExecution).await.err()
-    }
-
-    async fn send_carried(&self, carried: Carried, retry: Retry) -> Result<(), NotifyError> {
-        let message = Message {
-            destination: carried.commit.repository.clone(),
-            created: self.hosts.clock.seconds(),
-            body: Body::Carried(Box::new(carried)),
-        };
-        self.send(&message, retry).await
-    }
-}
-
-pub(super) struct CarriedNotifier {
-    outbox: Outbox,
-    carried: Carried,
-}
-
-impl CarriedNotifier {
-    /// `None` unless the run has ended, and may have decided the status of another commit. A run
-    /// that was passed over counts too, because the later one may have reported first.
-    pub(super) fn for_run(outbox: &Outbox, state: &Run) -> Option<CarriedNotifier> {
-        let commit = state.commit()?.clone();
-        let mut hashes = Vec::new();
-        if state.status() == Status::Superseded {
-            hashes.push(commit.sha.clone());
-            // Its plan may have ruled these out, so that its successor does not carry them.
-            let carried = state.request.changes.iter().flat_map(|changes| &changes.carried);
-            hashes.extend(carried.filter(|it| !it.changes_estate).map(|it| it.sha.clone()));
-        } else if let Some(changes) = &state.request.changes {
-            hashes.extend(changes.carried.iter().map(|commit| commit.sha.clone()));
-            hashes.extend(changes.undoes.listed.iter().map(|change| change.commit.clone()));
-        }
-        let is_due = state.status().is_final() && state.kind().applies() && !hashes.is_empty();
-        let estate = Some(state.estate.0.to_string());
-        let carried = Carried { run: state.id.clone(), estate, commit, hashes };
-        is_due.then(|| CarriedNotifier { outbox: outbox.clone(), carried })
-    }
-}
-
-#[async_trait]
-impl Notifier for CarriedNotifier {
-    async fn notify(&self, report: &Report) -> Result<(), NotifyError> {
-        self.outbox.send_carried(self.carried.clone(), self.outbox.retry_for(report.status)).await
-    }
-
-    async fn notify_of_sweep(&self, _report: &SweepReport) -> Result<(), NotifyError> {
-        Ok(())
     }
 }

@@ -12,6 +12,7 @@
 
 mod announcement;
 mod carried;
+mod carried_notifier;
 mod chat;
 mod chat_webhook;
 mod combined_status;
@@ -39,7 +40,7 @@ use super::sweep_report::SweepReport;
 use crate::signature::signature;
 use async_trait::async_trait;
 use aws_config::SdkConfig;
-use carried::CarriedNotifier;
+use carried_notifier::CarriedNotifier;
 use chat::ChatNotifier;
 use engine_model::environment::clock::moment;
 use futures::future::try_join_all;
@@ -285,8 +286,8 @@ impl Outbox {
     }
 
     /// Turns on batching, so that the runs of all estates for one commit share a few notifications.
-    /// The caller must then call [`Outbox::record_order`] whenever a run is held or allowed to plan,
-    /// and [`Outbox::start_executions`] at the end of each invocation.
+    /// The caller must then call [`Outbox::record_order`] whenever a run is held or allowed to
+    /// plan, and [`Outbox::start_executions`] at the end of each invocation.
     #[must_use]
     pub fn batching(self) -> Outbox {
         Outbox { pace: Pace::Batched, ..self }

@@ -14,8 +14,8 @@ use run_store::keys;
 use run_store::states::{RunStateError, RunStates};
 use serde::{Deserialize, Serialize};
 
-/// How long a preview waits for others, in seconds. The limit keeps the execution's history within its
-/// quota. The run then ends as blocked.
+/// How long a preview waits for others, in seconds. The limit keeps the execution's history within
+/// its quota. The run then ends as blocked.
 const MAX_WAIT: i64 = 7 * 24 * 60 * 60;
 
 /// A run that waits for another one.

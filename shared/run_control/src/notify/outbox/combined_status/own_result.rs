@@ -56,7 +56,8 @@ pub(in crate::notify::outbox) async fn progress_of(
         }
     }
     let progress = View::new(&board).progress(&name, &push);
-    Ok(progress.map(|all| all.into_iter().map(|(name, it)| (name.clone(), it)).collect()))
+    Ok(progress
+        .map(|all| all.into_iter().map(|(name, progress)| (name.clone(), progress)).collect()))
 }
 
 fn phase_of(progress: Progress) -> Phase {
@@ -77,8 +78,8 @@ pub(super) struct CommitRuns<'a> {
 }
 
 impl CommitRuns<'_> {
-    /// The board decides for all estates but the `read_only` ones that only plan. The runs add which
-    /// of the others have had one.
+    /// The board decides for all estates but the `read_only` ones that only plan. The runs add
+    /// which of the others have had one.
     fn follow_board(
         &self,
         phases: &mut BTreeMap<String, Phase>,

@@ -95,7 +95,8 @@ impl BoardWriter<'_> {
                 concerns.insert(estate, Concern::Unrelated);
             }
         }
-        let files: Vec<String> = runs.keys().map(|it| format!("{}/main.tf", it.0)).collect();
+        let files: Vec<String> =
+            runs.keys().map(|estate| format!("{}/main.tf", estate.0)).collect();
         let append = |stored: &mut StoredLog| {
             if stored.log.moves().is_empty() {
                 stored.log.restart(START);
@@ -198,7 +199,8 @@ impl BoardWriter<'_> {
 
     async fn end(&self, run: &StoredRun, outcome: Outcome, outputs: &[&str]) {
         let job = job_of(&self.submit(&[]).await, run).unwrap().id;
-        let outputs = ChangedOutputs::Named(outputs.iter().map(|it| (*it).to_owned()).collect());
+        let outputs =
+            ChangedOutputs::Named(outputs.iter().map(|name| (*name).to_owned()).collect());
         let ended = News::Ended { job, outcome, outputs, continues: false };
         self.submit(&[ended, News::Reported { run: run.id.clone() }]).await;
     }

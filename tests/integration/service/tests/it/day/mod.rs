@@ -110,7 +110,8 @@ fn a_merge_to_500_estates_ends_with_requests_in_proportion() {
         Unit::Listings,
     ] {
         // A count that grows with the pairs of estates would be 25 times as high.
-        let (few, many) = (small.total(unit), large.total(unit));
+        let few = small.total(unit);
+        let many = large.total(unit);
         assert!(many <= 6 * few, "{unit:?}: {few} and {many}");
     }
 }

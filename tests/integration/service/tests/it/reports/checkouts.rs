@@ -193,7 +193,7 @@ async fn github_lists_a_truncated_tree_one_directory_at_a_time() {
 /// A test deployment whose repository may use the repositories in `names` as submodules.
 async fn allowing(repository: &'static str, names: &[&str]) -> Rig {
     let tables =
-        names.iter().map(|name| format!("webhook_secret = 's'\n[repositories.'{name}']\n"));
+        names.iter().map(|name| format!("[repositories.'{name}']\nwebhook_secret = 's'\n"));
     rig_with_repository(
         repository,
         &format!("submodules = {names:?}\n"),

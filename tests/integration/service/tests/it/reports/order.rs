@@ -77,7 +77,10 @@ impl Rig {
         }
         if status == Status::Applying {
             let states = self.scene.environment.run_states().await.unwrap();
-            states.change_run(&run.estate, &run.run, |it| forge_status(it, status)).await.unwrap();
+            states
+                .change_run(&run.estate, &run.run, |state| forge_status(state, status))
+                .await
+                .unwrap();
         }
         assert_eq!(self.scene.state(&run).await.status(), status);
         run

@@ -8,7 +8,7 @@ use std::process::Command;
 const ADDRESS: &str = "test_thing.by_variable";
 
 /// Commands that are not run here.
-const ELSEWHERE: [&str; 17] = [
+const ELSEWHERE: [&str; 18] = [
     // These commands need a deployment, whose own tests plant secrets.
     "serve",
     "submit",
@@ -20,6 +20,7 @@ const ELSEWHERE: [&str; 17] = [
     "retry",
     "rollout",
     "rollback",
+    "restore-board",
     "status",
     "drift",
     "inspect",

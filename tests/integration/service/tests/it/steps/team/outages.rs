@@ -59,6 +59,7 @@ fn an_upstream_run_is_awaited_only_if_the_push_has_changed_its_estate() {
     scenario(None, |team| {
         for (changed, input) in [(&[OPEN][..], 3), (&[GUARDED, OPEN], 4)] {
             let run = push(team, changed, input, "guarded");
+            team.work();
             use_up_retries(team, &run);
             assert_eq!(team.inputs(OPEN), [3, 2]);
         }

@@ -104,7 +104,7 @@ fn an_upgrade_starts_no_apply_by_itself() {
         team.push("ada", "ada", team.with(OPEN, 0, 3));
         let mut order = team.records();
         order.retain(|entry| {
-            ["~ledger/", "~board/"].iter().any(|it| entry.key.as_str().starts_with(it))
+            ["~ledger/", "~board/"].iter().any(|folder| entry.key.as_str().starts_with(folder))
         });
         assert!(!order.is_empty());
         for entry in order {
@@ -119,7 +119,12 @@ fn an_upgrade_starts_no_apply_by_itself() {
         }
         assert_eq!(team.get("/runs", OPEN), before);
         assert_eq!(team.inputs(OPEN), [2, 2]);
+        // The next push brings that commit along, so it is held.
+        team.oracle.allow_hold(OPEN);
         team.push_own("bob", team.with(OPEN, 1, 4));
+        assert_eq!(team.inputs(OPEN), [2, 2]);
+        assert!(team.approve(&team.only_waiting(), APPROVER));
+        team.work();
         assert_eq!(team.inputs(OPEN), [3, 4]);
     });
 }

@@ -136,7 +136,9 @@ impl World {
             }
             (Stage::Planned(_), Stage::Apply) => self.oracle.check_gate(run, false),
             (_, Stage::AwaitsApproval) => self.oracle.check_gate(run, true),
-            (_, Stage::Left) if self.service.queued().iter().any(|it| it.run == reference.run) => {
+            (_, Stage::Left)
+                if self.service.queued().iter().any(|queued| queued.run == reference.run) =>
+            {
                 self.oracle.queued(run);
             }
             (Stage::Apply, Stage::Report(Outcome::Applied, _)) => self.oracle.completed(run),
