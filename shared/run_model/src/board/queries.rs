@@ -211,6 +211,10 @@ impl<'b> View<'b> {
         let push =
             self.board.branches.get(branch)?.pushes.iter().rfind(|push| push.commit == commit)?;
         let lacking = self.rules.waits.lacking(&[push.at]);
+        if push.before.is_none() && push.known.is_empty() && lacking.is_empty() {
+            // The board began to follow the branch here, and only assumes that it was applied.
+            return None;
+        }
         let mut progress = BTreeMap::new();
         for (index, (name, estate)) in self.board.estates.iter().enumerate() {
             let mut marks = estate.marks.iter().filter(|(key, _)| key.change == push.at);

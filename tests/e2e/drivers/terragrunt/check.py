@@ -135,7 +135,7 @@ class Repository:
         return json.loads(self.run(PLUMB, f"-estate={estate}", "runs", command, "-json", f"-remote=http://{address}", *arguments))
 
     def reach(self, estate, status, run=None):
-        deadline = time.monotonic() + 600
+        deadline = time.monotonic() + 40
         while True:
             runs = self.runs(estate, "list")["runs"]
             for found in runs:
@@ -182,12 +182,15 @@ def a_changed_output_reaches_the_last_unit(repository):
     assert "No changes." in repository.submit("app")
     (repository.root / "modules/thing/uncommitted.tf").unlink()
     # Without webhooks, a run for changed outputs plans the commit that was last submitted.
-    for estate in ("db", "app"):
+    for estate in ("net", "db", "app"):
         assert "No changes." in repository.submit(estate, "-apply")
     repository.commit({"net/terragrunt.hcl": unit("new")})
     repository.run(PLUMB, "-estate=net", "submit", "-apply", "main")
-    for estate in ("net", "db", "app"):
-        applied = repository.approve(estate)
+    repository.approve("net")
+    repository.approve("db")
+    # The commit may concern db's own files too, so app waits until that is submitted.
+    assert "No changes." in repository.submit("db", "-apply")
+    applied = repository.approve("app")
     assert "the outputs of the dependency db are as planned" in applied["text"], applied
     assert repository.terragrunt(PLUMB, "output", "-raw", "id", unit="app").strip() == "app in db in new!!!"
 

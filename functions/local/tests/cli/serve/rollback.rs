@@ -120,8 +120,9 @@ fn a_rollback_removes_objects_downstream_first() {
         team.succeed("olga", estate, &["submit", "-apply", "main"]);
         assert_eq!(team.apply(estate)["changes"]["add"], 1);
     }
+    // A push removes them in the same order as a rollback.
     team.push(&LAYERS.map(|estate| (estate, ONE)));
-    for estate in LAYERS {
+    for estate in LAYERS.into_iter().rev() {
         team.apply(estate);
     }
     roll_back(&team, &[]);

@@ -113,6 +113,8 @@ async fn pages_show_only_the_estates_that_the_user_may_read() {
 #[tokio::test]
 async fn a_push_that_does_not_affect_an_estate_is_not_its_last_run() {
     let scene = scene().await;
+    // Runs that were fetched before the first board would count as those of an earlier release.
+    scene.page(READER, "/", None).await;
     let failed = pushed(&scene, "a", "network/a.tf").await;
     change(&scene, &failed, |state| forge_status(state, Status::Failed)).await;
     let other = pushed(&scene, "b", "network/a.tf").await;

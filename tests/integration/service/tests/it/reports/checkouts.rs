@@ -192,11 +192,10 @@ async fn github_lists_a_truncated_tree_one_directory_at_a_time() {
 
 /// A test deployment whose repository may use the repositories in `names` as submodules.
 async fn allowing(repository: &'static str, names: &[&str]) -> Rig {
-    let tables =
-        names.iter().map(|name| format!("[repositories.'{name}']\nwebhook_secret = 's'\n"));
+    let tables = names.iter().map(|name| format!("[repositories.'{name}']\n"));
     rig_with_repository(
         repository,
-        &format!("submodules = {names:?}\n"),
+        &format!("submodules = {names:?}\nwebhook_secret = 's'\n"),
         &tables.collect::<String>(),
     )
     .await

@@ -183,6 +183,8 @@ async fn fetch_records_the_commit_its_place_and_the_archive() {
 async fn a_pull_request_cannot_pass_for_a_push() {
     let scene = without_approvals();
     let run = scene.fetched_pull_request("r1", FILES).await;
+    // Without a board, the forged run would count as one of an earlier release.
+    scene.board().await;
     scene.change(&run, |state| forge_kind(state, RunKind::Push)).await;
     let as_push = RunReference { mode: Mode::Deploy, ..run };
     assert_fails(&scene.fetch(&as_push, FILES).await, "unauthentic");

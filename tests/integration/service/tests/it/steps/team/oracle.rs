@@ -282,6 +282,12 @@ impl Oracle {
         self.allow_later_holds(estate, Problem::Declined);
     }
 
+    /// The deployment no longer has the records that say which commits an estate lacks.
+    pub(super) fn lost_order(&mut self, estate: usize) {
+        self.estates[estate].endings.is_uncertain = true;
+        self.allow_hold(estate);
+    }
+
     /// The authors of a commit of the branch.
     fn authors_of(&self, hosted: &Hosted, commit: usize) -> BTreeSet<Person> {
         let commits = &hosted.git.commits;

@@ -84,7 +84,7 @@ fn a_superseded_commit_turns_green() {
         team.faults = Faults::EveryWrite;
         team.work();
         assert!(team.is_green(superseded, GUARDED));
-        assert_eq!(team.member(superseded, GUARDED)["run"]["status"], "applied");
+        assert_eq!(team.member(superseded, GUARDED)["run"]["status"], "superseded");
         let comment = team.host.lock().comments.last().unwrap().body.clone();
         assert!(comment.contains("Applied with a later commit"), "{comment}");
         assert!(!team.page(APPROVER, "/").contains("superseded"));

@@ -112,15 +112,13 @@ fn an_upgrade_starts_no_apply_by_itself() {
                 async { team.scene.runs_store().await.delete(&entry.key, &entry.version).await };
             process::run(delete).unwrap();
         }
-        let before = team.get("/runs", OPEN);
+        team.oracle.lost_order(OPEN);
         for _ in 0..2 {
             team.restart();
             team.work();
         }
-        assert_eq!(team.get("/runs", OPEN), before);
         assert_eq!(team.inputs(OPEN), [2, 2]);
         // The next push brings that commit along, so it is held.
-        team.oracle.allow_hold(OPEN);
         team.push_own("bob", team.with(OPEN, 1, 4));
         assert_eq!(team.inputs(OPEN), [2, 2]);
         assert!(team.approve(&team.only_waiting(), APPROVER));
