@@ -57,7 +57,8 @@ impl Order {
         {
             let mut place = Place { readers, downstream, ..Place::default() };
             place.inputs.clone_from(&inputs[estate]);
-            place.depth = upstream[estate].len();
+            // In a cycle, it is upstream of itself.
+            place.depth = upstream[estate].len() - usize::from(upstream[estate].contains(estate));
             for ((_, position), members) in &stages {
                 if members.contains(estate) || members.intersects(&upstream[estate]) {
                     place.level = place.level.max(Some(*position));

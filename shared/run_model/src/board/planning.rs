@@ -137,7 +137,9 @@ pub(super) fn note_approval(board: &mut Board, at: RunIndex, shown: &Shown) {
     if run.is_applying() || !is_current || shown.at < run.approvals_since {
         return;
     }
-    run.approval.take_if(|approval| approval.digest != shown.digest);
+    if run.approval.take_if(|approval| approval.digest != shown.digest).is_some() {
+        run.approvals_since = shown.at;
+    }
     let approval = run
         .approval
         .get_or_insert_with(|| Approval { digest: shown.digest.clone(), reasons: Reasons::new() });

@@ -323,7 +323,7 @@ pub(crate) fn judge_green(history: &History, commit: Commit) -> Verdict {
     for estate in history.layout.present.iter().copied() {
         let life = &history.lives[&estate];
         // A new estate is not charged with the commits from before its time.
-        if life.joined.is_some() {
+        if life.joined.is_some() || commit < life.first_head {
             continue;
         }
         let is_applied = !history.repository.touches(commit, estate) || life.best() >= commit;

@@ -207,7 +207,9 @@ fn apply(world: &mut World, job: &Job) {
         // If it returns, it is a new reader.
         life.inputs.clear();
     }
-    if !changes.is_empty() && commit < has {
+    // These runs apply nothing of their commit.
+    let is_in_place = matches!(kind, Kind::Variables | Kind::Destroy);
+    if !changes.is_empty() && commit < has && !is_in_place {
         life.has = commit;
         if kind == Kind::Partial {
             history.veto_rollback(estate, has, commit, admitted);
