@@ -26,26 +26,8 @@ pub struct Reported {
     pub failures: Vec<NotifyError>,
 }
 
-/// Records a run's end and sends its notifications. `notifiers` returns the recipients for the
-/// run's state, and `api` is the address of the deployment's API.
-///
-/// # Errors
-/// If the state cannot be read or written.
-pub async fn report<F>(
-    environment: &FunctionEnvironment,
-    invocation: ReportInvocation,
-    api: Option<&str>,
-    notifiers: impl FnOnce(Run) -> F,
-) -> Result<Reported, StepError>
-where
-    F: Future<Output = Vec<Result<Box<dyn Notifier>, NotifyError>>>,
-{
-    let state = record_end(environment, invocation).await?;
-    notify(environment, state, api, notifiers).await
-}
-
 /// Gives a run its final status. That is never overwritten, so a retry changes nothing.
-pub(crate) async fn record_end(
+pub async fn record_end(
     environment: &FunctionEnvironment,
     ReportInvocation { run, outcome, code, .. }: ReportInvocation,
 ) -> Result<Run, StepError> {

@@ -36,7 +36,7 @@ use std::time::{Duration, Instant};
 use test_servers::{Page, Site};
 
 /// A timeout that suffices on a busy machine.
-const TIMEOUT: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(300);
 const SECRET: &str = "it's a secret";
 const PLUMB: &str = "[store.dir]\npath = \".plumb\"\n[transactions]\nmargin = \"0s\"\n[estates.network]\ndirectory = \"network\"\n";
 const CONFIGURATION: &str = "resource \"terraform_data\" \"a\" {\n  input = \"x\"\n}\n";

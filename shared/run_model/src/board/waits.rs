@@ -163,18 +163,18 @@ impl<'b> Waits<'b> {
         (run.kind == Kind::Full && !is_move && is_current).then_some(removal)
     }
 
-    /// Whether a removal may have a reader that only another estate's job will show. New settings
-    /// may have renamed the estate that such a reader knew.
+    /// Whether a removal may have a reader that only its job will show. After new settings, an
+    /// estate may read this one under an earlier name.
     pub(super) fn may_have_unknown_reader(&self, estate: EstateIndex, run: &Run) -> bool {
         if self.removal(estate, run).is_none() {
             return false;
         }
-        let follows = self.board.estates[estate].follows.iter();
-        let settings = follows.filter(|(_, followed)| followed.run.is_none());
-        let settings: Vec<Tick> = settings.map(|(change, _)| *change).collect();
-        let others = self.lacking(&settings);
-        let others = others.iter().filter(|other| *other != estate);
-        others.flat_map(|other| &self.board.estates[other].runs).any(|run| run.job().is_some())
+        let lacking = self.lacking(&self.board.carried(estate, run.position.reach));
+        lacking.iter().filter(|other| *other != estate).any(|other| {
+            let facts = &self.board.estates[other];
+            facts.follows.values().any(|followed| followed.run.is_none())
+                && facts.runs.iter().any(|run| run.job().is_some())
+        })
     }
 
     /// The readers that have to go before a run, because it is a removal.

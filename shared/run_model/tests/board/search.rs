@@ -15,7 +15,7 @@ use std::ops::Range;
 const GATE_SEEDS: Range<u64> = 0..40;
 /// Seeds in which a command is interrupted twice, an estate is renamed during a removal, a rollback
 /// makes the plan of a removal void, an old approval is repeated, and an estate reads a cycle.
-const RARE_SEEDS: [u64; 5] = [4_008_352, 4_011_262, 4_013_091, 6_006_284, 6_006_819];
+const RARE_SEEDS: [u64; 6] = [4_008_352, 4_011_262, 4_013_091, 6_006_284, 6_006_819, 7_005_234];
 const STEPS: usize = 130;
 
 fn some_estates(dice: &mut Dice, percent: usize) -> Estates {

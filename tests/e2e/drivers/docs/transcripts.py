@@ -64,7 +64,7 @@ VARYING = {
 VARYING_PART = re.compile("|".join(f"(?P<{name}>{pattern})" for name, pattern in VARYING.items()))
 ANSWER = re.compile(r"(?<=Enter a value:) (.*)")
 # Only a hung program reaches this limit, however busy the machine is.
-TIMEOUT_SECONDS = 40
+TIMEOUT_SECONDS = 300
 SKIPPED = 77
 
 

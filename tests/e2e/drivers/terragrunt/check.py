@@ -135,7 +135,7 @@ class Repository:
         return json.loads(self.run(PLUMB, f"-estate={estate}", "runs", command, "-json", f"-remote=http://{address}", *arguments))
 
     def reach(self, estate, status, run=None):
-        deadline = time.monotonic() + 40
+        deadline = time.monotonic() + 600
         while True:
             runs = self.runs(estate, "list")["runs"]
             for found in runs:

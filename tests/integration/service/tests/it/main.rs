@@ -14,7 +14,12 @@ mod reports;
 mod steps;
 mod stopped_runs;
 
+use run_control::notify::{Notifier, NotifyError};
+use run_control::report::{Reported, notify, record_end};
+use run_model::reference::ReportInvocation;
 use run_model::run::{Run, StoredRun};
+use run_step::environment::function::FunctionEnvironment;
+use run_step::error::StepError;
 
 /// A folder for a store, in memory if possible: stores sync every write, and a busy disk stalls
 /// them.
@@ -27,4 +32,15 @@ fn store_folder() -> tempfile::TempDir {
 /// The run exactly as its state describes it, without reading its origin.
 fn as_run(state: &StoredRun) -> Run {
     state.clone().verify(None)
+}
+
+/// Records a run's end, and sends its notifications to the recipients that a test chooses.
+async fn report<F: Future<Output = Vec<Result<Box<dyn Notifier>, NotifyError>>>>(
+    environment: &FunctionEnvironment,
+    invocation: ReportInvocation,
+    api: Option<&str>,
+    recipients: impl FnOnce(Run) -> F,
+) -> Result<Reported, StepError> {
+    let state = record_end(environment, invocation).await?;
+    notify(environment, state, api, recipients).await
 }

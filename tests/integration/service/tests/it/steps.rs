@@ -315,8 +315,7 @@ impl Scene {
             let code = code.map(str::to_owned);
             let invocation = ReportInvocation { run: run.clone(), outcome, code, machine: None };
             let no_recipients = async |_| Vec::new();
-            let reported =
-                run_control::report::report(&self.environment, invocation, None, no_recipients);
+            let reported = crate::report(&self.environment, invocation, None, no_recipients);
             self.record_answer(reported.await.unwrap().answer);
         }
         self.current_report(run).await

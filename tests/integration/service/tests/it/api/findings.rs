@@ -119,9 +119,7 @@ impl Scene {
             let run = run.clone();
             let outcome = Outcome::Planned;
             let invocation = ReportInvocation { run, outcome, code: None, machine: None };
-            run_control::report::report(&self.environment, invocation, None, async |_| Vec::new())
-                .await
-                .unwrap();
+            crate::report(&self.environment, invocation, None, async |_| Vec::new()).await.unwrap();
         }
         let states = self.environment.run_states().await.unwrap();
         let transitions = states.drift_transitions(&run.estate, &run.run).await.unwrap();

@@ -77,7 +77,7 @@ impl Rig {
         let invocation =
             ReportInvocation { run, outcome: Outcome::Planned, code: None, machine: None };
         assert!(
-            run_control::report::report(environment, invocation, None, recipients)
+            crate::report(environment, invocation, None, recipients)
                 .await
                 .unwrap()
                 .failures

@@ -131,3 +131,16 @@ fn the_head_is_planned_again_after_a_run_of_the_applied_commit() {
         assert_eq!(team.inputs(GUARDED), team.tree()[GUARDED]);
     });
 }
+
+#[test]
+fn an_approval_during_another_apply_stands_for_the_same_changes() {
+    scenario(|team| {
+        let applied = team.head();
+        team.push_own("ada", team.with(GUARDED, 1, 4));
+        let head = team.only_waiting();
+        let replacing = replace(team, applied, "note");
+        assert!(team.approve(&replacing, APPROVER));
+        assert!(team.approve(&head, APPROVER));
+        assert_eq!(final_status(team, head.run.as_str()), "applied");
+    });
+}

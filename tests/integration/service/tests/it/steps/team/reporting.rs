@@ -147,3 +147,13 @@ fn a_hold_is_shown_until_it_ends() {
         assert!(!team.page(APPROVER, "/").contains("on hold"));
     });
 }
+
+#[test]
+fn the_run_of_a_frozen_estate_says_what_it_waits_for() {
+    scenario(Stages::default(), |team| {
+        team.freeze(GUARDED);
+        let commit = team.change("ada", &[GUARDED], 3);
+        assert_eq!(team.member(commit, GUARDED)["waits_for"], "the end of read_only");
+        assert!(team.page(APPROVER, "/").contains("after the end of read_only"));
+    });
+}
