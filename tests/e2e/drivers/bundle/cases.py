@@ -12,6 +12,7 @@ import tarfile
 import credentials
 import hosts
 import isolation
+import layers
 import logs
 import long_runner
 import team
@@ -513,6 +514,7 @@ CASES = {
     "limited": (rate_limited, ""),
     "ordered": (team.story, None),
     "waits": (waits.story, waits.SETTINGS),
+    "layers": (layers.story, layers.SETTINGS),
     "mirrored": (mirrored, f'branch = "mirrored"\n{FAST}[[provider_sources]]\ninclude = ["registry.terraform.io/acme/*"]\nmirror = "file://FOLDER/mirror"\n'),
     "scheduled": (scheduled, ""),
     "logs": (logs.story, ""),

@@ -17,6 +17,7 @@ import uuid
 
 import guide
 import isolation
+import layers
 import main_job
 import team
 import units
@@ -39,7 +40,7 @@ TRIALS = ["trial", "trial-each"]
 NAMED_ONLY = [*TRIALS, "logs"]
 # Cases that run only if named, in scripts/soak or with EVERY_CASE, each with the case or suite that covers its mechanism in the gate.
 REPETITIONS = {"stale": "busy", "four": "killed", "limited": "hosts", "whole": "overrun", "failing": "secrets", "bundles": "main",
-               "units": "tests/e2e/terragrunt"}
+               "units": "tests/e2e/terragrunt", "layers": "tests/e2e/downstream"}
 # The estates of the drift scan: one that has drifted, those with secrets, some that cannot be checked, a Terragrunt unit, and those of
 # `plumb setup`. The others would repeat the first, so they have a schedule that no case makes due, except in scripts/soak.
 SCANNED = {"main", "secrets", "credentials", "denied", "scheduled", "units", team.UPSTREAM, team.DOWNSTREAM}
@@ -234,6 +235,8 @@ def run(programs, folder):
         estates[team.UPSTREAM] = None
     if "waits" in wanted:
         estates[waits.UPSTREAM] = waits.SETTINGS
+    if "layers" in wanted:
+        estates[layers.UPSTREAM] = layers.SETTINGS
     if "units" in wanted:
         estates |= dict.fromkeys(units.CHAIN, units.SETTINGS)
         estates["units"] += units.tool(folder)
