@@ -37,8 +37,13 @@ def partly_applied_reader(plumb: str) -> None:
         app = READS_NET + thing("app", "user", f"kind = {OUTPUTS}.id") + thing("app", "broken", 'fail_on = "create"\n depends_on = [test_thing.user]')
         team.roll_out(team.host.open({"net/new.tf": thing("net", "new") + output("test_thing.new.id"), "app/new.tf": app}, "ada"))
         undoing.roll_back()
-        reject(team, newest(team, "app", WAITING))
-        assert newest(team, "net", WAITING, *ENDED).get("code") == "blocked"
+        rollback = newest(team, "app", WAITING)
+        queued = team.until("the wait of net", lambda: (run := team.runs("net")[0]).get("waiting_for") and run)
+        assert queued["waiting_for"]["estate"] == "app", queued
+        reject(team, rollback)
+        # No part of the rollback has been applied, so all of it is withdrawn.
+        assert team.until("the end of the rollback of net", lambda: team.status(queued) in ENDED and team.status(queued)) == "superseded"
+        newest(team, "net", "nothing_to_do")
         assert "net.new" in cloud.things()
 
 
@@ -97,7 +102,7 @@ def dependency_of_the_same_commit(plumb: str) -> None:
 
 
 def unfinished_follow_ups(plumb: str) -> None:
-    """The follow-up of mid waits for its rollback, which waits for that of app."""
+    """The runs of dns and mid for a changed output are unfinished when that output is rolled back."""
     files = project({"net": [], "dns": ["net"], "mid": ["net", "dns"], "app": ["mid"]})
     files |= {f"{name}/main.tf": READS_NET + thing(name, "own", f"tags = {{ id = {OUTPUTS}.id }}") for name in ("dns", "mid")}
     files |= {"net/main.tf": thing("net", "own") + output('"old"'), "app/main.tf": thing("app", "own")}
@@ -205,25 +210,28 @@ def superseded_reader(plumb: str) -> None:
         return "".join(thing("net", name) for name in names) + output("{" + ", ".join(f"{name} = test_thing.{name}.id" for name in names) + "}")
 
     files = project({"net": [], "app": ["net"], "web": ["app"]})
-    files |= {"net/main.tf": net("a"), "app/main.tf": READS_NET + thing("app", "own", f"kind = {OUTPUTS}.id.a"), "web/main.tf": thing("web", "old")}
+    files |= {"net/main.tf": net("a"), "app/main.tf": READS_NET + thing("app", "own", f"kind = {OUTPUTS}.id.a"), "web/main.tf": thing("web", "own", 'tags = { v = "old" }')}
     with in_cloud(plumb, files) as (team, cloud):
         user = thing("app", "user", f"kind = {OUTPUTS}.id.b")
-        undoing = merged(team, {"net/main.tf": net("a", "b"), "app/new.tf": user, "web/main.tf": thing("web", "new")})
+        # The rollback of web must create nothing, or that of net would go first.
+        web = thing("web", "own", 'tags = { v = "new" }')
+        undoing = merged(team, {"net/main.tf": net("a", "b"), "app/new.tf": user, "web/main.tf": web})
         undoing.roll_back()
         newest(team, "web", WAITING)
         for estate in ("net", "app"):
             team.until("an early plan", lambda estate=estate: (run := team.runs(estate)[0]).get("waiting_for") and not run.get("preparing_to_wait"))
         rollback = team.runs("app")[0]
-        with cloud.holding("web.old"):
+        with cloud.holding("web.own"):
             undoing.confirm("lin", "rollout", "-approve", undoing.commit)
             team.merge(team.host.open({"app/other.tf": thing("app", "other")}, "grace"))
             team.until("the end of the rollback of app", lambda: team.status(rollback) == "superseded")
-        assert "has not been rolled back first" in text(team, newest(team, "net", WAITING, *ENDED))
+        run = newest(team, "net", WAITING, *ENDED)
+        assert run["status"] == WAITING and WARNING in text(team, run), text(team, run)
         assert "net.b" in cloud.things()
 
 
 def queued_push(plumb: str) -> None:
-    """A push keeps waiting for its own run upstream, while a rollback there gives way."""
+    """A push waits for its own run upstream again, once the rollback that replaced it is withdrawn."""
     with in_cloud(plumb, reading_layers()) as (team, cloud):
         undoing = merged(team, net_and_user())
         team.estate_settings = {"net": "approvals = { required = true }\n"}
@@ -233,12 +241,14 @@ def queued_push(plumb: str) -> None:
         push = newest(team, "net", WAITING)
         undoing.roll_back()
         reject(team, team.until("the rollback of app", lambda: next((run for run in team.runs("app") if run["status"] == WAITING), None)))
-        team.approve(push, "lin")
+        again = team.until("the push in net", lambda: (run := team.runs("net")[0])["status"] == WAITING and run["commit"]["sha"] == push["commit"]["sha"] and run)
+        assert "app.later" not in cloud.things() and not team.failures(), team.failures()
+        team.approve(again, "lin")
         team.until("the push in app", lambda: "app.later" in cloud.things())
 
 
 def busy_estate(plumb: str) -> None:
-    """A run that needs no approval, and waits for an apply from the CLI, is superseded by the next push."""
+    """A run that needs no approval, and waits for an apply from the CLI, is applying: the next push follows it."""
     with in_cloud(plumb, project({"app": []}) | {"app/main.tf": thing("app", "own")}) as (team, cloud):
         files = {"app/new.tf": thing("app", "new")}
         team.check_out(files)
@@ -252,8 +262,10 @@ def busy_estate(plumb: str) -> None:
             team.merge(team.host.open(files, "ada"))
             run = team.until("a busy run", lambda: "busy" in text(team, run := team.runs("app")[0]) and run)
             team.merge(team.host.open({"app/new.tf": "\n"}, "ada"))
-            team.until("its end", lambda: team.status(run) == "superseded")
-        apply.wait()
+            team.until("a queued run", lambda: team.runs("app")[0].get("waiting_for", {}).get("run") == run["run"])
+        assert apply.wait() == 0
+        newest(team, "app", "applied")
+        assert team.status(run) != "applied" and "app.new" not in cloud.things(), team.runs("app")
 
 
 def targeted_apply_after_a_rollback(plumb: str) -> None:

@@ -60,8 +60,26 @@ def losing_runs(team: Team, estate: str) -> Iterator[None]:
     aside.rename(origins)
 
 
+def restart(team: Team) -> None:
+    """A server that starts finishes interrupted requests, and runs the five-minute check."""
+    team.__exit__()
+    team.__enter__()
+
+
+def catch_up(team: Team, lost: str, files: Files) -> None:
+    """The next push includes the lost commit, which therefore gets no status: neither green nor pending for ever."""
+    pull = team.host.open(files, "ada")
+    team.enable(pull.head, is_combined=True)
+    team.merge(pull)
+    assert results(team, pull.merge_commit) == {"success"}
+    restart(team)
+    team.until("the end of all runs", lambda: all(run["status"] in ENDED for run in team.all_runs()))
+    assert not team.failures(), team.failures()
+    assert lost not in team.host.statuses, team.host.statuses[lost]
+
+
 def fail_during_an_apply(plumb: str, change: Files, refused_requests: str | None = None) -> None:
-    """The older commit's run ends last, but does not make up for the failure."""
+    """The older commit's run succeeds after the newer push, but does not make up for its failure."""
     with in_cloud(plumb, ONE_ESTATE) as (team, cloud):
         next_second(team)
         with cloud.holding("app.slow"):
@@ -70,9 +88,10 @@ def fail_during_an_apply(plumb: str, change: Files, refused_requests: str | None
             next_second(team)
             team.host.failing, team.host.failure_status = refused_requests, HTTPStatus.UNAUTHORIZED
             team.merge(team.host.open(change, "grace"))
-            newest(team, "app", "failed")
+            team.until("a run of the newer push", lambda: (run := team.runs("app")[0])["run"] != slow["run"] and (run.get("waiting_for") or run["status"] == "failed"))
             next_second(team)
         team.until("the end of the apply", lambda: team.status(slow) == "applied")
+        newest(team, "app", "failed")
         assert state_at_rest(team, "app") == "failed"
 
 
@@ -91,14 +110,13 @@ def lost_and_reverted(plumb: str) -> None:
         pull = team.host.open({"net/new.tf": thing("net", "new"), "web/main.tf": own + thing("web", "new")}, "ada")
         with losing_runs(team, "web"):
             team.merge(pull)
-        assert team.roll_out(team.host.open({"net/more.tf": thing("net", "more"), "web/main.tf": own}, "ada"))
-        assert results(team, pull.merge_commit) == {"failure"}
-        assert "web.new" not in cloud.things()
+        catch_up(team, pull.merge_commit, {"net/more.tf": thing("net", "more"), "web/main.tf": own})
+        assert cloud.things().keys() == {"net.own", "net.new", "net.more", "web.own"}
 
 
 def lost_without_paths(plumb: str) -> None:
     """Every push plans web, but this one changes none of its files."""
-    with in_cloud(plumb, TWO_ESTATES) as (team, _):
+    with in_cloud(plumb, TWO_ESTATES) as (team, cloud):
         write = team.write
         team.write = lambda name, text: write(name, text.replace('paths = ["web"]\n', ""))
         assert team.roll_out(team.host.open({"net/first.tf": thing("net", "first")}, "ada"))
@@ -107,13 +125,13 @@ def lost_without_paths(plumb: str) -> None:
         with losing_runs(team, "web"):
             team.merge(pull)
         next_second(team)
-        assert team.roll_out(team.host.open({"net/more.tf": thing("net", "more")}, "ada"))
-        assert results(team, pull.merge_commit) == {"success"}
+        catch_up(team, pull.merge_commit, {"net/more.tf": thing("net", "more")})
+        assert {"net.new", "net.more"} <= cloud.things().keys()
 
 
-def lose_and_remove(plumb: str, paths: str, change: Files) -> set[str]:
-    """The run of web is lost, and web then leaves the deployment. Returns the commit's results."""
-    with in_cloud(plumb, TWO_ESTATES) as (team, _):
+def lose_and_remove(plumb: str, paths: str, change: Files) -> None:
+    """The run of web is lost, and web then leaves the deployment."""
+    with in_cloud(plumb, TWO_ESTATES) as (team, cloud):
         write = team.write
         team.write = lambda name, text: write(name, text.replace('paths = ["web"]\n', paths))
         assert team.roll_out(team.host.open({"web/first.tf": thing("web", "first")}, "ada"))
@@ -122,13 +140,13 @@ def lose_and_remove(plumb: str, paths: str, change: Files) -> set[str]:
         with losing_runs(team, "web"):
             team.merge(pull)
         next_second(team)
-        assert team.roll_out(team.host.open(project({"net": []}) | {"net/more.tf": thing("net", "more")}, "ada"))
-        return results(team, pull.merge_commit)
+        catch_up(team, pull.merge_commit, project({"net": []}) | {"net/more.tf": thing("net", "more")})
+        assert {"net.new", "net.more"} <= cloud.things().keys()
 
 
 def lost_and_removed(plumb: str) -> None:
-    assert lose_and_remove(plumb, "", {}) == {"success"}
-    assert lose_and_remove(plumb, 'paths = ["web", "scripts"]\n', {"scripts/run.sh": "true\n"}) == {"failure"}
+    lose_and_remove(plumb, "", {})
+    lose_and_remove(plumb, 'paths = ["web", "scripts"]\n', {"scripts/run.sh": "true\n"})
 
 
 def retry_after_a_hotfix(plumb: str) -> None:
@@ -167,11 +185,11 @@ def held_reader(plumb: str) -> Iterator[tuple[Team, Cloud, Undoing]]:
 
 
 def follow_advice_for_outputs(team: Team, undoing: Undoing) -> list[str]:
-    """The first command only plans. Returns the one that the plan then advises."""
-    advice = team.until("advice", lambda: re.search(r"upstream outputs.*?`plumb (.*?)`", status_of(team, "app")["hold"]["exit"]))
-    assert team.api("/runs?estate=app")["hold"] == status_of(team, "app")["hold"]
+    """Plans the commit that app was rolled back to. Returns the command that the plan advises."""
+    hold = team.until("a hold", lambda: status_of(team, "app").get("hold"))
+    assert "revert" in hold["exit"] and team.api("/runs?estate=app")["hold"] == hold, hold
     next_second(team)
-    undoing.confirm("ada", *advice[1].split())
+    undoing.confirm("ada", "-estate=app", "submit", undoing.commit)
     plan = newest(team, "app", "told")
     assert plan["commit"]["sha"] == undoing.commit, plan
     [command] = re.findall(r"`plumb (.*?)`", undoing.confirm("ada", "runs", "show", plan["run"]))
@@ -180,7 +198,7 @@ def follow_advice_for_outputs(team: Team, undoing: Undoing) -> list[str]:
 
 
 def rejected_head_of_a_held_reader(plumb: str) -> None:
-    """The commit that app was rolled back to gets the new output. Its status advises a plan first."""
+    """The commit that app was rolled back to gets the new output, once a person submits it."""
     with held_reader(plumb) as (team, cloud, undoing):
         pull = team.host.open(CHANGED_OUTPUT | {"app/more.tf": thing("app", "more")}, "ada")
         team.merge(pull)
@@ -195,51 +213,57 @@ def rejected_head_of_a_held_reader(plumb: str) -> None:
         assert cloud.things()["app.own"]["tags"] == {"v": "changed"} and "app.more" not in cloud.things()
         assert team.runs("app")[2]["run"] == head_run["run"], team.runs("app")
         assert results(team, pull.merge_commit) == {"failure"}
-        assert "outputs" not in status_of(team, "app")["hold"]["exit"]
+        assert state_at_rest(team, "app") == "on_hold"
+
+
+def require_approvals_in_app(team: Team) -> None:
+    """A rolled-back estate's run for changed outputs is not held."""
+    team.estate_settings = {"app": "approvals = { required = true }\n"}
+    team.enable(team.host.main, is_combined=True)
 
 
 def stale_outputs_for_a_held_reader(plumb: str) -> None:
-    """The run that brings the output is repeated, at the commit that app was rolled back to."""
+    """The run that brings the output plans again, at the commit that app was rolled back to."""
     with held_reader(plumb) as (team, cloud, undoing):
+        require_approvals_in_app(team)
         pull = team.host.open(CHANGED_OUTPUT, "ada")
         team.merge(pull)
         for_outputs = newest(team, "app", WAITING)
+        assert for_outputs["commit"]["sha"] == undoing.commit, for_outputs
         next_second(team)
         undoing.confirm("ada", "-estate=app", "submit", "-apply", "-target=test_thing.own", undoing.commit)
-        team.approve(newest(team, "app", WAITING), "lin")
-        newest(team, "app", "applied")
-        next_second(team)
-        team.approve(for_outputs, "lin")
-        repetition = team.until("a repetition", lambda: (runs := team.runs("app"))[2]["run"] == for_outputs["run"] and runs[0])
-        team.settle(lambda: team.status(repetition) in ENDED)
-        assert team.status(repetition) == "nothing_to_do" and "app.bad" not in cloud.things()
+        assert team.approve(newest(team, "app", WAITING), "lin") == "applied"
+        team.until("the end of the run for outputs", lambda: team.status(for_outputs) in ENDED)
+        assert team.status(for_outputs) == "nothing_to_do" and "app.bad" not in cloud.things()
         team.until("a green commit", lambda: team.host.statuses[pull.merge_commit][-1][1] == "success")
         assert state_at_rest(team, "app") == "on_hold"
 
 
 def stale_outputs_after_a_part_of_the_head(plumb: str) -> None:
-    """A repetition of the run that brings the output would destroy what a person has just applied."""
+    """The next plan of the run that brings the output would destroy what a person has just applied."""
     with held_reader(plumb) as (team, cloud, undoing):
+        require_approvals_in_app(team)
         team.merge(team.host.open(CHANGED_OUTPUT, "ada"))
         for_outputs = newest(team, "app", WAITING)
         next_second(team)
         undoing.confirm("ada", "-estate=app", "submit", "-apply", "-target=test_thing.bad", "main")
-        team.approve(newest(team, "app", WAITING), "lin")
-        targeted = newest(team, "app", "applied")
-        next_second(team)
-        team.approve(for_outputs, "lin")
-        team.until("its follow-up", lambda: f"{for_outputs['run']}: follow up: step finished" in team.log.read_text())
-        assert team.runs("app")[0]["run"] == targeted["run"]
-        shown = undoing.confirm("ada", "runs", "show", for_outputs["run"])
-        assert "make a new plan with" in shown and "-apply" not in shown, shown
-        page = page_text(team, f"/runs/{for_outputs['run']}")
-        assert "Plan this commit again" in page and f"-apply {undoing.commit}" not in page, page
-        follow_advice_for_outputs(team, undoing)
-        assert "app.bad" in cloud.things()
+        assert team.approve(newest(team, "app", WAITING), "lin") == "applied"
+
+        def planned_again() -> dict | None:
+            run = next(run for run in team.runs("app") if run["run"] == for_outputs["run"])
+            return run if run["status"] == WAITING and run["plan_digest"] != for_outputs["plan_digest"] else None
+
+        assert team.until("another plan", planned_again).get("rollback_of"), team.runs("app")
+        try:
+            team.approve(for_outputs, "lin")
+        except urllib.error.HTTPError as error:
+            assert error.code == HTTPStatus.CONFLICT, error
+        assert "this is a rollback" in page_text(team, f"/runs/{for_outputs['run']}").lower()
+        assert team.status(for_outputs) == WAITING and "app.bad" in cloud.things()
 
 
 def outputs_after_half_a_rollback(plumb: str) -> None:
-    """The applied commit is still the bad one, but the run and the advice finish the rollback."""
+    """The applied commit is still the bad one, but the run and a plan's advice finish the rollback."""
     with in_cloud(plumb, TWO_LAYERS | layers_with_output("old")) as (team, cloud):
         stuck = thing("app", "stuck", 'fail_on = "delete"')
         undoing = merged(team, {"app/bad.tf": stuck + thing("app", "bad", "depends_on = [test_thing.stuck]")})
@@ -257,7 +281,7 @@ def outputs_after_half_a_rollback(plumb: str) -> None:
 
 
 def outputs_after_a_harmless_commit(plumb: str) -> None:
-    """The estate goes back two commits, and then applies the first again. All advice keeps it there."""
+    """The estate goes back two commits, and then applies the first again. Only an approval takes it further."""
     with in_cloud(plumb, TWO_LAYERS | layers_with_output("old")) as (team, cloud):
         first = merged(team, {"app/fine.tf": thing("app", "fine")})
         undoing = merged(team, {"app/bad.tf": thing("app", "bad")})
@@ -266,11 +290,15 @@ def outputs_after_a_harmless_commit(plumb: str) -> None:
         team.settle(lambda: "app.fine" not in cloud.things())
         next_second(team)
         undoing.confirm("ada", "-estate=app", "submit", "-apply", undoing.commit)
-        team.settle(lambda: "app.fine" in cloud.things())
+        assert team.approve(newest(team, "app", WAITING), "lin") == "applied"
+        # The submit has ended the pin, so the head gets a run, which is held.
+        head_run = newest(team, "app", WAITING)
+        assert head_run["commit"]["sha"] == team.host.main, head_run
         team.merge(team.host.open(CHANGED_OUTPUT, "ada"))
+        team.until("a plan with the output", lambda: (run := team.runs("app")[0])["status"] == WAITING and run["plan_digest"] != head_run["plan_digest"])
         reject(team, newest(team, "app", WAITING))
         undoing.confirm("ada", *follow_advice_for_outputs(team, undoing))
-        newest(team, "app", "applied")
+        assert team.approve(newest(team, "app", WAITING), "lin") == "applied"
         assert cloud.things("app").keys() == {"app.own", "app.fine"}
         assert cloud.things()["app.own"]["tags"] == {"v": "changed"}
 
@@ -289,28 +317,41 @@ def hotfix_after_a_plan(plumb: str) -> None:
         assert "app.fix" in cloud.things()
 
 
+def let_expire(team: Team) -> dict:
+    """Only the five-minute check expires plans."""
+    run = newest(team, "app", WAITING)
+    next_second(team)
+    next_second(team)
+    restart(team)
+    team.until("the expiry of a plan", lambda: team.status(run) == "timed_out")
+    return run
+
+
 def expired_push_to_a_held_estate(plumb: str) -> None:
     """Its page must not bring back the bad commit unseen."""
     with held_reader(plumb) as (team, cloud, undoing):
         team.settings += '[plans]\nexpiry = "1s"\n'
         team.enable(team.host.main, is_combined=True)
         team.merge(team.host.open({"app/more.tf": thing("app", "more")}, "ada"))
-        page = page_text(team, f"/runs/{newest(team, 'app', 'timed_out')['run']}")
-        advice = re.search(r"Plan this commit again\s*plumb (.*?[0-9a-f]{40})", page)
+        expired = let_expire(team)
+        page = page_text(team, f"/runs/{expired['run']}")
+        advice = re.search(r"Plan and apply this commit\s*plumb (.*?[0-9a-f]{40})", page)
         assert advice, page
         undoing.confirm("ada", *advice[1].split())
-        assert newest(team, "app", *ENDED)["status"] == "told"
+        again = newest(team, "app", WAITING, *ENDED)
+        assert again["run"] != expired["run"] and again["status"] == WAITING, again
+        assert "on hold" in undoing.confirm("ada", "runs", "show", again["run"])
         assert "app.bad" not in cloud.things()
 
 
 def check_drift(team: Team, cloud: Cloud, undoing: Undoing) -> dict:
-    """Changes a tag of app.own, and returns the newest run once the follow-up of a drift check has ended."""
+    """Changes a tag of app.own, and returns the newest run once a drift check has ended."""
     team.estate_settings = {"app": "auto_revert = true\n"}
     team.enable(team.host.main, is_combined=True)
     cloud.edit("app.own", tags={"v": "edited"})
     undoing.confirm("ada", "-estate=app", "submit", "-drift")
     check = next(run for run in team.runs("app") if run["mode"] == "drift")
-    team.until("its follow-up", lambda: f"{check['run']}: follow up: step finished" in team.log.read_text())
+    team.until("its end", lambda: f"{check['run']}: ended" in team.log.read_text())
     return newest(team, "app", WAITING, *ENDED)
 
 
@@ -395,7 +436,7 @@ def first_run_of_an_added_estate(plumb: str) -> None:
         team.merge(adding)
         first = newest(team, "web", WAITING)
         reject(team, first)
-        team.until("its follow-up", lambda: f"{first['run']}: follow up: step finished" in team.log.read_text())
+        team.until("its report", lambda: f"{first['run']}: ended" in team.log.read_text())
         assert results(team, adding.merge_commit) == {"failure"}
         assert results(team, earlier.merge_commit) == {"success"}
 

@@ -31,6 +31,11 @@ def project(estates: dict[str, list[str]], extra: str = "") -> Files:
     return {"plumb.toml": '[store.dir]\npath = ".plumb"\n' + "".join(tables)}
 
 
+def is_its_turn(run: dict) -> bool:
+    """A removal can be approved while it waits for its readers, but would not end before them."""
+    return run["status"] == WAITING and not run.get("waiting_for")
+
+
 @dataclasses.dataclass
 class Preview:
     pull: host.PullRequest
@@ -113,7 +118,7 @@ class Team(Server):
         def state() -> str | None:
             runs = self.all_runs()
             for run in runs:
-                if run["status"] == WAITING:
+                if is_its_turn(run):
                     self.approve_waiting(run)
             status = dict(self.host.statuses.get(pull.merge_commit, [])).get("plumbline", "pending")
             return status if status != "pending" and all(run["status"] in ENDED for run in runs) else None
@@ -131,7 +136,7 @@ class Team(Server):
             nonlocal last_busy
             runs = self.all_runs()
             for run in runs:
-                if run["status"] == WAITING:
+                if is_its_turn(run):
                     self.approve_waiting(run)
             if any(run["status"] not in ENDED for run in runs):
                 last_busy = time.monotonic()

@@ -142,7 +142,8 @@ class BothHosts:
         self.host.main = self.host.commit({"README.md": "text"}, self.host.main, "lin")
         for sha, status in ((pull.rebased[0], WAITING), (pull.merge_commit, "applied")):
             self.server.api("/runs", {"estate": "app", "commit": sha, "apply": True}, "ada")
-            self.assertEqual(self.server.result("app", sha)["status"], status)
+            run = self.server.result("app", sha)
+            self.assertEqual(run["status"], status, run["text"])
 
 
 class AtGitLab(BothHosts, Scenario):
@@ -341,7 +342,7 @@ class ThreeEstates(Scenario):
         server.send(*self.host.delivery("push", push | {"sender": {"login": "grace"}}))
         run = server.result("network", self.host.main)
         server.api(f"/runs/{run['run']}/reject", {"estate": "network", "plan_digest": run["plan_digest"]})
-        server.until("the wait of database", lambda: server.runs("database")[0].get("waits_for") == "network")
+        server.until("the wait of database", lambda: server.runs("database")[0].get("waiting_for", {}).get("estate") == "network")
 
         def waiting(estate, other_than):
             runs = [it for it in server.runs(estate) if it["status"] == WAITING and it["run"] != other_than["run"]]
