@@ -25,6 +25,10 @@ pub enum HoldReason {
     RolledBack {
         to: String,
     },
+    /// A rollback to this commit has failed, or has ended before it was applied.
+    UnfinishedRollback {
+        to: String,
+    },
     /// The estate was destroyed on request.
     Destroyed,
     RunsWithVariables,
@@ -145,7 +149,9 @@ impl HoldReasons {
     /// The commit that the estate is rolled back to.
     pub fn rolled_back_to(&self) -> Option<&str> {
         self.iter().find_map(|reason| match reason {
-            HoldReason::RolledBack { to } => Some(to.as_str()),
+            HoldReason::RolledBack { to } | HoldReason::UnfinishedRollback { to } => {
+                Some(to.as_str())
+            }
             _ => None,
         })
     }
@@ -238,6 +244,11 @@ impl fmt::Display for HoldReason {
             HoldReason::ForcePushed { removed } => write!(
                 f,
                 "The branch no longer contains commit {removed}, which may have been applied."
+            ),
+            HoldReason::UnfinishedRollback { to } => write!(
+                f,
+                "Its rollback to commit {to} has not finished, and a plan of a later commit may \
+                 keep what that was to undo."
             ),
             HoldReason::RolledBack { to } => write!(
                 f,

@@ -42,7 +42,8 @@ impl HoldNotice {
         let submit = format!("`{COMMAND} -estate={estate} submit -apply {source}`");
         let is_rolled_back = reasons.iter().any(|reason| match reason {
             HoldReason::Earlier(earlier) => earlier.problem == Problem::RolledBack,
-            _ => matches!(reason, HoldReason::RolledBack { .. }),
+            HoldReason::RolledBack { .. } | HoldReason::UnfinishedRollback { .. } => true,
+            _ => false,
         });
         let is_renamed = reasons.iter().any(|reason| matches!(reason, HoldReason::Renamed(_)));
         let exit = match branch {
@@ -85,6 +86,9 @@ fn own_cause(reason: &HoldReason) -> Option<String> {
         }
         HoldReason::ForcePushed { removed } => format!("a force push removed commit {removed:.7}"),
         HoldReason::RolledBack { to } => format!("rolled back to {to:.7}"),
+        HoldReason::UnfinishedRollback { to } => {
+            format!("the rollback to {to:.7} has not finished")
+        }
         HoldReason::Destroyed => "destroyed".to_owned(),
         HoldReason::Stopped { run } => format!("run {:.8} was stopped", run.as_str()),
         HoldReason::Renamed(_) => "it may be an earlier estate under a new name".to_owned(),

@@ -1,6 +1,6 @@
 //! Words the board's reasons as the causes of a hold.
 
-use crate::board::{Change, Kind, Reason, RunView, Setback, SetbackCause, View};
+use crate::board::{Change, EstateStatus, Kind, Reason, RunView, Setback, SetbackCause, View};
 use crate::deployment::Deployment;
 use crate::hold::{EarlierProblem, HoldReason, HoldReasons, Problem, Push};
 use crate::reference::EstateReference;
@@ -15,7 +15,15 @@ pub fn of_estate(
     deployment: &Deployment,
     estate: &EstateReference,
 ) -> HoldReasons {
-    let mut hold = setbacks(view, deployment, estate, None);
+    let has_failed = view.estate(estate).is_some_and(|own| own.status == EstateStatus::NeedsRetry);
+    let is_unfinished = has_failed && view.board().rollback_target(estate).is_some();
+    let mut hold = HoldReasons::default();
+    for reason in setbacks(view, deployment, estate, None).iter().cloned() {
+        hold.extend([match reason {
+            HoldReason::RolledBack { to } if is_unfinished => HoldReason::UnfinishedRollback { to },
+            reason => reason,
+        }]);
+    }
     hold.extend(view.lasting_reasons(estate).into_iter().filter_map(worded));
     hold
 }

@@ -2,7 +2,7 @@
 
 use super::estate_set::EstateIndex;
 use super::facts::{
-    Admission, Board, Contents, Followed, Mark, MarkKey, Phase, Report, Run, RunIndex,
+    Admission, Board, Contents, Estate, Followed, Mark, MarkKey, Phase, Report, Run, RunIndex,
 };
 use super::jobs::execution;
 use super::news::ChangedOutputs;
@@ -233,9 +233,16 @@ fn tell_readers(
     }
 }
 
+/// The rollback that a run is a part of, even if its estate has got another target since.
+fn rollback_of(estate: &Estate, run: &Run) -> Option<Tick> {
+    let mut follows = estate.follows.iter();
+    let own = follows.find(|(_, followed)| followed.run.as_ref() == Some(&run.id));
+    estate.rollback.filter(|request| run.number > *request).or(own.map(|(request, _)| *request))
+}
+
 /// Once a part of a rollback has been applied, declining the rest no longer withdraws it.
 fn confirm_rollback(board: &mut Board, index: EstateIndex, run: &Run) {
-    if let Some(request) = board.estates[index].rollback.filter(|request| run.number > *request) {
+    if let Some(request) = rollback_of(&board.estates[index], run) {
         for estate in board.estates.values_mut() {
             estate.rollback.take_if(|other| *other == request);
         }
@@ -248,10 +255,11 @@ fn withdraw_rollback(board: &mut Board, index: EstateIndex, declined: &Run) {
     if estate.pin.as_ref() != Some(&declined.position) {
         return;
     }
-    let members = board.estates.values().filter(|estate| estate.rollback == Some(request));
-    if members.flat_map(|estate| &estate.runs).any(|run| run.is_applying() && run.number > request)
-    {
-        return;
+    for member in board.estates.values() {
+        let mut applies = member.runs.iter().filter(|run| run.is_applying());
+        if applies.any(|run| rollback_of(member, run) == Some(request)) {
+            return;
+        }
     }
     let now = board.tick();
     for index in 0..board.estates.len() {

@@ -362,6 +362,12 @@ impl Estate {
         self.marks.entry(MarkKey { change, setback, source }).or_insert(mark);
     }
 
+    pub(super) fn has_mark(&self, change: Tick, setback: Setback) -> bool {
+        let first = MarkKey { change, setback, source: None };
+        let found = self.marks.range(first..).next();
+        found.is_some_and(|(key, _)| key.change == change && key.setback == setback)
+    }
+
     pub(super) fn unmark(&mut self, source: Tick) {
         self.marks.retain(|key, _| key.source != Some(source));
     }

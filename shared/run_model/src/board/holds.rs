@@ -104,7 +104,8 @@ impl<'b> Rules<'b> {
         if !passed.is_empty() {
             reasons.entry(Reason::AheadOfStage).or_default().estates = passed;
         }
-        if self.waits.removal(estate, run).is_some() {
+        // This includes what looks like a move, because a reader with a later commit proves none.
+        if run.kind == Kind::Full && run.plan.as_ref().is_some_and(|plan| plan.removal.is_some()) {
             for reader in place.downstream.iter().filter(|reader| !awaited.contains(*reader)) {
                 let contents = &board.estates[reader].contents;
                 if board.has_between(reader, run.position.push, contents.reached.reach) {

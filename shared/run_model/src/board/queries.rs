@@ -1,6 +1,6 @@
 //! Facts of the board that the functions need besides the statuses.
 
-use super::facts::{Board, Estate};
+use super::facts::Board;
 use super::jobs::Job;
 use super::news::EstateSettings;
 use super::statuses::{Change, EstateStatus, RunStatus, View};
@@ -94,7 +94,7 @@ impl Board {
         let (index, _, estate) = self.estates.get_full(name)?;
         let pin = estate.pin.as_ref()?;
         let mut later = self.between(index, pin.push, self.clock);
-        let is_undone = later.any(|push| has_mark(estate, push.at, Setback::RolledBack));
+        let is_undone = later.any(|push| estate.has_mark(push.at, Setback::RolledBack));
         if is_undone { pin.commit.as_deref() } else { None }
     }
 
@@ -194,11 +194,12 @@ impl<'b> View<'b> {
         indexes.is_some_and(|(index, of)| self.rules.waits.order[of].downstream.contains(index))
     }
 
-    /// Whether an estate may have applied a push that another's open run lacks.
+    /// Whether an estate may have applied, or is to apply, a push that another's open run lacks.
     pub fn is_beyond(&self, name: &EstateReference, other: &EstateReference, run: &RunId) -> bool {
         let Some((index, _, estate)) = self.board.estates.get_full(name) else { return false };
         let push = self.board.planned_push(other, run).unwrap_or_default();
-        self.board.has_between(index, push, estate.contents.reached.reach)
+        let newest = estate.contents.reached.reach.max(self.board.target(index).reach);
+        self.board.has_between(index, push, newest)
     }
 
     /// The estates that the last push of a commit concerns, or whose inputs it has changed and that
@@ -228,10 +229,6 @@ impl<'b> View<'b> {
         }
         Some(progress)
     }
-}
-
-fn has_mark(estate: &Estate, change: Tick, setback: Setback) -> bool {
-    estate.marks.keys().any(|key| key.change == change && key.setback == setback)
 }
 
 fn lacking_progress(status: EstateStatus) -> Progress {

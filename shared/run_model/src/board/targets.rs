@@ -173,7 +173,9 @@ pub(super) fn aim(
     let newest = if has_webhooks { change } else { reached.max(board.target(index).reach) };
     let later: Vec<Tick> =
         board.between(index, run.position.push, newest).map(|push| push.at).collect();
-    let brings_push = board.has_between(index, reached, run.position.push);
+    // An unknown commit reaches the head, but may be older than all pushes.
+    let is_placed = run.position.push != Tick::default();
+    let brings_push = is_placed && board.has_between(index, reached, run.position.reach);
     let is_rollback = !later.is_empty() && (wants_rollback || !brings_push);
     let estate = &mut board.estates[index];
     if is_rollback {

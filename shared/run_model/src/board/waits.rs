@@ -3,7 +3,7 @@
 use super::estate_set::{EstateIndex, EstateSet};
 use super::facts::{Board, Phase, Run};
 use super::order::Order;
-use super::terms::{Extent, Kind, Removal, Tick};
+use super::terms::{Extent, Kind, Removal, Setback, Tick};
 use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -85,29 +85,38 @@ impl<'b> Waits<'b> {
         }
         let lower = vec![EstateSet::default(); board.estates.len()];
         let mut waits = Waits { board, order, open: open_changes(board), creators, lower };
-        let mut ranks: Vec<Rank> =
-            (0..board.estates.len()).map(|index| waits.rank(index)).collect();
-        ranks.sort();
         let mut lower = EstateSet::default();
-        for rank in ranks {
+        for rank in waits.ranks() {
             waits.lower[rank.estate].clone_from(&lower);
             lower.insert(rank.estate);
         }
         waits
     }
 
-    /// A removal goes in the stage of the last reader that it waits for.
-    fn rank(&self, estate: EstateIndex) -> Rank {
-        let place = &self.order[estate];
-        let run = self.board.estates[estate].runs.iter().rfind(|run| run.kind == Kind::Full);
-        let readers = run.map(|run| self.owing_readers(estate, run)).unwrap_or_default();
-        match readers.iter().map(|reader| self.order[reader].level).max() {
-            Some(level) => {
-                let turn = Turn::Removal { depth: Reverse(place.depth), own_level: place.level };
-                Rank { level, turn, estate }
-            }
-            None => Rank { level: place.level, turn: Turn::Forward { depth: place.depth }, estate },
+    /// A removal goes in the stage of the last reader that it waits for. That may be a removal too,
+    /// so readers are ranked first.
+    fn ranks(&self) -> Vec<Rank> {
+        let mut ranks = Vec::new();
+        for (estate, place) in self.order.places().iter().enumerate() {
+            ranks.push(Rank {
+                level: place.level,
+                turn: Turn::Forward { depth: place.depth },
+                estate,
+            });
         }
+        let mut readers_first: Vec<EstateIndex> = (0..ranks.len()).collect();
+        readers_first.sort_by_key(|estate| Reverse(self.order[*estate].depth));
+        for estate in readers_first {
+            let place = &self.order[estate];
+            let run = self.board.estates[estate].runs.iter().rfind(|run| run.kind == Kind::Full);
+            let readers = run.map(|run| self.owing_readers(estate, run)).unwrap_or_default();
+            if let Some(level) = readers.iter().map(|reader| ranks[reader].level).max() {
+                let turn = Turn::Removal { depth: Reverse(place.depth), own_level: place.level };
+                ranks[estate] = Rank { level, turn, estate };
+            }
+        }
+        ranks.sort();
+        ranks
     }
 
     /// The estates that lack any of these changes, which are sorted.
@@ -137,8 +146,38 @@ impl<'b> Waits<'b> {
             return lacking.within(&place.up_to_stages);
         }
         let mut awaited = lacking.within(&place.before);
+        if !self.board.estates[estate].follows.is_empty() {
+            for other in awaited.clone().without(&place.earlier_stages).iter() {
+                if self.has_taken_back(other, estate, run, &changes) {
+                    awaited.remove(other);
+                }
+            }
+        }
         awaited.add_all(&self.owing_readers(estate, run).without(&lifted.estates));
         awaited.within(&self.lower[estate])
+    }
+
+    /// Whether a rollback upstream has undone all that it lacks of a run's changes, and those have
+    /// reached the run only through outputs. A plan that still has changes is held instead.
+    fn has_taken_back(
+        &self,
+        upstream: EstateIndex,
+        estate: EstateIndex,
+        run: &Run,
+        changes: &[Tick],
+    ) -> bool {
+        let facts = &self.board.estates[upstream];
+        let Some(pin) = &facts.pin else { return false };
+        let applied = self.board.estates[estate].contents.applied.push;
+        let own: Vec<Tick> =
+            self.board.between(estate, applied, run.position.reach).map(|push| push.at).collect();
+        let mut lacked = self.board.carried(upstream, self.board.clock);
+        lacked.retain(|change| changes.binary_search(change).is_ok());
+        lacked.iter().all(|change| {
+            *change > pin.reach
+                && facts.has_mark(*change, Setback::RolledBack)
+                && own.binary_search(change).is_err()
+        })
     }
 
     /// Whether an apply is changing the outputs that an estate reads.

@@ -13,9 +13,16 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 const GATE_SEEDS: Range<u64> = 0..40;
-/// Seeds in which a command is interrupted twice, an estate is renamed during a removal, a rollback
-/// makes the plan of a removal void, an old approval is repeated, and an estate reads a cycle.
-const RARE_SEEDS: [u64; 6] = [4_008_352, 4_011_262, 4_013_091, 6_006_284, 6_006_819, 7_005_234];
+const RARE_SEEDS: [u64; 8] = [
+    4_008_352, // A command is interrupted twice.
+    4_011_262, // An estate is renamed during a removal,
+    7_005_234, // or just before one.
+    4_013_091, // A rollback makes the plan of a removal void.
+    6_006_284, // An old approval is repeated.
+    6_006_819, // An estate reads a cycle.
+    8_004_834, // A removal waits for another, which waits for a later stage.
+    8_018_205, // An estate gets another target while it applies a rollback.
+];
 const STEPS: usize = 130;
 
 fn some_estates(dice: &mut Dice, percent: usize) -> Estates {

@@ -649,3 +649,26 @@ fn new_settings_that_change_nothing_hold_no_push_however_soon_it_comes() {
     story.push(&[set(ProdApp, Resource(0), 2)]);
     assert!(story.is_done());
 }
+
+#[test]
+fn a_reader_does_not_wait_for_an_output_that_a_rollback_has_undone() {
+    let mut story = Story::new(&[ProdDb]);
+    let good = story.push(&[set(ProdNet, Output, 1)]);
+    story.finish();
+    story.push(&[set(ProdNet, Output, 2)]);
+    assert_eq!(story.status(ProdDb), Running(WaitingForApproval));
+    story.request(&[ProdNet], good, Kind::Full);
+    story.approve(ProdNet);
+    assert_eq!([ProdNet, ProdDb].map(|estate| story.status(estate)), [RolledBack, UpToDate]);
+}
+
+#[test]
+fn an_approved_removal_is_held_even_if_its_reader_then_creates_the_same_type() {
+    let mut story = Story::new(&[]);
+    story.push(&[set(StagingNet, Resource(1), 1), set(StagingDb, Resource(0), 2)]);
+    story.request(&[StagingNet, StagingDb], FIRST, Kind::Full);
+    story.approve(StagingNet);
+    story.push(&[set(StagingDb, Resource(1), 2)]);
+    assert_eq!(story.status(StagingNet), Running(OnHold));
+    assert!(story.value(StagingNet, Resource(1)).is_some());
+}

@@ -236,10 +236,15 @@ impl EstateSummary {
         self.recent_runs().find(|run| run.status.is_final())
     }
 
-    /// Whether another run has applied the whole estate since this one has ended.
+    /// Whether another run has applied the whole estate since this one has ended. The apply of an
+    /// earlier push does not make up for a later one.
     pub fn is_applied_since(&self, ended: &RunSummary) -> bool {
-        self.recent_runs().any(|run| {
-            run.status == Status::Applied && !run.is_partial && run.updated > ended.updated
+        let is_push = matches!(ended.author, Author::Login(_));
+        let mut later = self.recent_runs().filter(|run| run.updated > ended.updated);
+        later.any(|run| {
+            run.status == Status::Applied
+                && !run.is_partial
+                && (!is_push || run.commit == ended.commit)
         })
     }
 

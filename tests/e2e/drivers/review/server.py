@@ -18,7 +18,7 @@ APPROVER = ["read", "plan", "resources", "approve", "target"]
 PEOPLE = {"ada": APPROVER, "grace": APPROVER, "lin": APPROVER, "intern": ["read", "plan"]}
 ENDED = {"applied", "nothing_to_do", "told", "rejected", "declined", "superseded", "timed_out", "cancelled", "failed"}
 WAITING = "waiting_for_approval"
-TIMEOUT = 40
+TIMEOUT = 600
 
 
 class Server:
