@@ -259,6 +259,7 @@ impl Histories {
                 runs: runs.collect(),
                 commit: place(log, &self.board, branch, self.commit.clone()),
                 kind: Kind::Full,
+                replaces_uploads: false,
                 is_rollback: true,
                 saved_plan: None,
             }));

@@ -1,4 +1,4 @@
-//! What the runs of an estate have shown besides its place on the board: the files that it uses,
+//! The facts of an estate besides its place on the board: the files that it uses,
 //! and the commits that it has applied.
 //!
 //! A push is unrelated to an estate only if a complete plan covers every earlier push that may
@@ -24,7 +24,7 @@ const MAX_APPLIED: usize = 10;
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct EstateRecord {
-    /// What the applied commit, and any commit that has had a run since, has used.
+    /// The files of the applied commit, and of any commit that has had a run since.
     pub files: Files,
     /// See [`Configuration::foreign`].
     pub foreign: BTreeSet<PathBuf>,
@@ -70,7 +70,7 @@ pub struct AppliedCommit {
     pub title: Option<Title>,
 }
 
-/// What `fetch` finds out about a commit without planning it.
+/// The files that `fetch` finds in a commit without planning it.
 #[derive(Clone, Debug, Default)]
 pub struct Configuration {
     /// The directories of the estate's modules, and its files of settings.
@@ -110,12 +110,12 @@ impl EstateRecord {
         self.newest.is_some() || self.covered.is_some() || self.files != Files::default()
     }
 
-    /// What is known once a push and all earlier ones have happened.
+    /// Whether its files are all known as of a push.
     pub fn knowledge_at(&self, push: Tick) -> Knowledge {
         if self.covered >= Some(push) { Knowledge::Complete } else { Knowledge::Partial }
     }
 
-    /// What is known at the head of the estate's branch.
+    /// Whether its files are all known at the head of its branch.
     pub fn knowledge(&self, board: &Board, estate: &EstateReference) -> Knowledge {
         self.knowledge_at(board.last_concern(estate, board.clock()))
     }

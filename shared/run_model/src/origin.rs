@@ -339,7 +339,7 @@ impl Origin {
         policy.required || !self.options.is_empty()
     }
 
-    /// What the run does to its estate.
+    /// The kind of change that the run makes to its estate.
     pub fn board_kind(&self) -> Kind {
         let options = &self.options;
         if self.kind == RunKind::AutomaticRevert {

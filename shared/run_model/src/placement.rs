@@ -23,7 +23,7 @@ pub struct Placement {
     pub promotion: Option<Promotion>,
     /// The newest applied commit that the run undoes.
     pub rollback: Option<String>,
-    /// What the board notes if a person approves all this.
+    /// The board notes this if a person approves the run.
     pub shown: Option<Shown>,
 }
 

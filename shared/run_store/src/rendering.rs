@@ -60,7 +60,7 @@ pub struct Rendering {
     /// Set for the plan of a pull request, if a review can approve it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reviewable: Option<Reviewable>,
-    /// What the board was told about a signed plan.
+    /// The board's summary of a signed plan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on_board: Option<board::SavedPlan>,
     /// When a signed plan stops waiting, in seconds since the epoch.

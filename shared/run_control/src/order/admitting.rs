@@ -80,6 +80,7 @@ pub fn request(origin: &Origin, mut commit: RequestedCommit, now: i64) -> Reques
         runs: [(origin.estate.clone(), origin.run.clone())].into(),
         commit,
         kind: origin.board_kind(),
+        replaces_uploads: origin.board_kind() == Kind::Upload && options.is_empty(),
         is_rollback: false,
         saved_plan: None,
     }

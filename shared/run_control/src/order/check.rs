@@ -44,7 +44,7 @@ pub struct ReconcileRequest {
     pub branch: Option<Branch>,
 }
 
-/// What the last check has seen on the board.
+/// The jobs and statuses that the last check has seen on the board.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 struct Seen {
     /// When it first saw each job, by the job's number.

@@ -1,4 +1,4 @@
-//! What every writer of the board does: notes its news, and then starts the jobs that are new.
+//! Notes news on the board, and then starts the jobs that are new.
 
 use super::{PARALLELISM, conversion, settings};
 use futures::stream::{StreamExt, TryStreamExt, iter};

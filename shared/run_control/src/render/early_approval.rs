@@ -17,7 +17,7 @@ pub(super) struct FinalPlan<'a> {
     pub(super) plan: RenderedPlan<'a>,
     pub(super) reference: &'a PlanReference,
     pub(super) authorship: Option<&'a Authorship>,
-    /// What the board is to be told.
+    /// Its summary for the board.
     pub(super) facts: &'a Plan,
 }
 

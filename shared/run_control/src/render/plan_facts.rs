@@ -54,7 +54,7 @@ pub(super) fn with_changes(plan: &Plan, digest: String, dependencies: Dependenci
     facts
 }
 
-/// What a run's plan has read. Only runs of the branch teach the board a dependency.
+/// The estates that a run's plan has read. Only runs of the branch add a dependency.
 pub(crate) fn dependencies(run: &Run, is_complete: bool) -> Dependencies {
     let progress = &run.progress;
     if !run.request.on_branch || progress.read.is_empty() {

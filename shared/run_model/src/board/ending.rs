@@ -22,7 +22,7 @@ pub(super) fn admit(board: &mut Board, at: RunIndex) {
         estate.mark(push, Setback::RolledBack, Some(run.number), job);
     }
     let contents = &mut estate.contents;
-    if run.position.push < contents.applied.push && !run.is_in_place {
+    if run.position.push < contents.applied.push {
         contents.applied = run.position.clone();
     }
     if run.position.reach > contents.reached.reach {

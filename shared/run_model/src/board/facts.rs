@@ -163,7 +163,7 @@ pub(super) struct Run {
     pub(super) cause: Cause,
     pub(super) kind: Kind,
     pub(super) position: Position,
-    /// Whether it applies nothing of its commit, as a refresh or a destroy does.
+    /// Whether it applies no resource of its commit, as a refresh or a destroy does.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_in_place: bool,
     pub(super) phase: Phase,
@@ -307,11 +307,10 @@ impl Board {
 
     /// The pushes that an estate may have applied, and that a run would take back.
     pub(super) fn undone(&self, estate: EstateIndex, run: &Run) -> Vec<Tick> {
-        if run.is_in_place {
-            return Vec::new();
-        }
-        let reached = self.estates[estate].contents.reached.reach;
-        self.between(estate, run.position.push, reached).map(|push| push.at).collect()
+        let contents = &self.estates[estate].contents;
+        // Such a run still writes its commit's outputs, so it undoes a push that has overtaken it.
+        let newest = if run.is_in_place { contents.applied.push } else { contents.reached.reach };
+        self.between(estate, run.position.push, newest).map(|push| push.at).collect()
     }
 
     /// Whether an estate lacks a push up to this one, or any other change.

@@ -29,7 +29,7 @@ pub enum News {
     Planned {
         job: JobId,
         plan: Plan,
-        /// What the plan shows about the [pushes](super::View::possible_concerns) up to its commit.
+        /// The concerns of the [pushes](super::View::possible_concerns) up to its commit.
         concerns: Vec<(Tick, Concern)>,
         /// Whether the job's execution will do the run's next job, if that is due at once.
         continues: bool,
@@ -40,7 +40,7 @@ pub enum News {
         job: JobId,
         continues: bool,
     },
-    /// What a job has found out about its estate, apart from a plan.
+    /// A job has found dependencies or concerns, apart from a plan.
     Learned {
         job: JobId,
         dependencies: Dependencies,
@@ -168,6 +168,8 @@ pub struct Request {
     pub runs: BTreeMap<EstateReference, RunId>,
     pub commit: RequestedCommit,
     pub kind: Kind,
+    /// Whether it is an upload without options, which makes older uploads obsolete.
+    pub replaces_uploads: bool,
     /// Whether the estates are to stay at the commit, even those that have yet to reach it.
     pub is_rollback: bool,
     /// The plan that the run brings. It never makes another.

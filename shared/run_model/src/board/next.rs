@@ -85,11 +85,6 @@ fn is_replaced(rules: &Rules<'_>, estate: EstateIndex, run: &Run, awaited: &Esta
     if run.kind != Kind::Full || !board.has_between(estate, run.position.reach, target) {
         return false;
     }
-    // If new settings turn out to change nothing, they need not hold the newer push.
-    let may_be_empty = run.plan.as_ref().is_none_or(|plan| plan.result == PlanResult::Empty);
-    if run.cause == Cause::Settings && may_be_empty {
-        return false;
-    }
     // The readers may move on to the newer push, and must not apply it first.
     if !rules.waits.owing_readers(estate, run).is_empty() {
         return true;

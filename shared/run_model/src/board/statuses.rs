@@ -105,7 +105,7 @@ pub struct RunView<'b> {
     pub holds: Vec<Hold<'b>>,
     /// Whether its plan, if that has changes, lacks an approval that it needs.
     pub needs_person: bool,
-    /// What to note if a person approves this view. `None` unless there is a plan with changes.
+    /// The news to note if a person approves. `None` unless there is a plan with changes.
     pub approval: Option<Shown>,
     /// The same for an override, which also lifts the waits.
     pub overriding: Option<Shown>,

@@ -129,7 +129,7 @@ pub(super) fn note_request(board: &mut Board, order: &Order, request: &Request) 
                 estates: idle_upstream(board, order, index, &run, &named),
                 newest: change,
             };
-        } else if request.kind == Kind::Upload {
+        } else if request.replaces_uploads {
             supersede(board, index, |older| older.kind == Kind::Upload && !older.is_applying());
         }
         board.estates[index].runs.push(run);

@@ -181,8 +181,8 @@ pub(super) struct Extent {
 
 pub(super) type Reasons = BTreeMap<Reason, Extent>;
 
-/// What an approver was shown. A [`RunView`](super::RunView) has one for an approval, and one for
-/// an override.
+/// The plan that an approver saw. A [`RunView`](super::RunView) has one for an approval, and one
+/// for an override.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Shown {
     pub(super) digest: PlanDigest,
@@ -197,8 +197,8 @@ impl Shown {
         &self.digest
     }
 
-    /// What a pull request's reviewer has seen: the changes, and no reason. `at` is the board's
-    /// [clock](super::Board::clock) when the review was found to count.
+    /// A review or an early approval covers the changes, and no reason. `at` is the board's
+    /// [clock](super::Board::clock) when it was found to count.
     pub fn without_reasons(digest: PlanDigest, at: Tick) -> Shown {
         Shown { digest, at, reasons: Vec::new(), lifted: EstateSet::default() }
     }

@@ -154,7 +154,19 @@ impl<'b> Waits<'b> {
             }
         }
         awaited.add_all(&self.owing_readers(estate, run).without(&lifted.estates));
+        // No push orders the first runs of the commit at which the board began to follow a branch.
+        if run.is_requested() && self.is_on_first_run(estate) {
+            let others = place.before.clone().without(&lifted.estates);
+            awaited.add_all(&others.iter().filter(|other| self.is_on_first_run(*other)).collect());
+        }
         awaited.within(&self.lower[estate])
+    }
+
+    /// Whether an estate has applied no commit yet, and has a full run.
+    fn is_on_first_run(&self, estate: EstateIndex) -> bool {
+        let facts = &self.board.estates[estate];
+        facts.contents.applied.commit.is_none()
+            && facts.runs.iter().any(|run| run.kind == Kind::Full)
     }
 
     /// Whether a rollback upstream has undone all that it lacks of a run's changes, and those have

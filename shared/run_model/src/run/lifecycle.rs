@@ -48,7 +48,7 @@ pub enum Event {
     Abandoned,
 }
 
-/// What the board lets a run do.
+/// A run's phase on the board.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Turn {
     Planning,

@@ -86,7 +86,7 @@ impl Cloud {
         }
     }
 
-    /// What a commit asks for, given the present outputs.
+    /// The objects that a commit asks for, given the present outputs.
     pub(crate) fn configured(
         &self,
         repository: &Repository,

@@ -8,7 +8,7 @@ use engine_model::environment::identifiers::RunId;
 use run_model::board::Kind;
 use std::collections::BTreeSet;
 
-/// What it takes to apply a plan in spite of an objection.
+/// The decision that lets a plan apply in spite of an objection.
 #[derive(Debug)]
 enum Remedy {
     /// A person has looked at the plan after this time.

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) type Time = usize;
 
-/// What the oracle has found wrong.
+/// The error is the oracle's finding.
 pub(crate) type Verdict<T = ()> = Result<T, String>;
 
 pub(crate) fn require(holds: bool, finding: &str) -> Verdict {

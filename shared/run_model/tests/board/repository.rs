@@ -25,7 +25,7 @@ pub(crate) enum Block {
     FailsToApply,
     FailsToPlan,
     RemoteState(Estate),
-    /// What only a variable or an upload brings.
+    /// An object that only a variable or an upload brings.
     Local,
 }
 

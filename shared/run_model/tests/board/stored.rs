@@ -3,6 +3,8 @@
 use run_model::board::EstateStatus::{NeedsRetry, RolledBack, Running, UpToDate};
 use run_model::board::RunStatus::{Applying, Planning, Queued};
 use run_model::board::{Board, View};
+use run_model::changed_paths::ChangedPaths;
+use run_model::estate_record::EstateRecord;
 use serde_json::Value;
 
 const FORMAT_1: &str = include_str!("board-format-1.json");
@@ -32,4 +34,14 @@ fn a_newer_format_is_refused_with_its_number() {
     assert!(
         error.to_string().starts_with("the board has format 2, and this release reads format 1")
     );
+}
+
+#[test]
+fn a_stored_record_of_an_estate_opens_whole() {
+    let text = include_str!("estate-record-format-1.json");
+    let record: EstateRecord = serde_json::from_str(text).unwrap();
+    let stored: Value = serde_json::from_str(text).unwrap();
+    assert_eq!(serde_json::to_value(&record).unwrap(), stored);
+    assert!(record.has_used(&ChangedPaths::from_iter(["app/main.tf"])));
+    assert!(!record.applied.is_empty());
 }

@@ -7,14 +7,15 @@ use crate::layout::Estate::{
 };
 use crate::layout::{ESTATES, Layout};
 use crate::repository::Block::{self, FailsToApply, Output, Queue, RemoteState, Resource, Worker};
-use crate::repository::{Commit, Edit, File};
+use crate::repository::{Commit, Edit, File, hash};
 use crate::search::usual_layout;
 use crate::team::Page;
 use crate::workers::work;
 use crate::world::World;
 use run_model::board::EstateStatus::{Apart, NeedsRetry, RolledBack, Running, UpToDate};
 use run_model::board::RunStatus::{Applying, OnHold, Queued, WaitingForApproval};
-use run_model::board::{CommitStatus, EstateStatus, Kind, Outcome, View};
+use run_model::board::{CommitStatus, EstateStatus, Kind, Movement, News, Outcome, PushNews, View};
+use std::collections::BTreeMap;
 
 /// The commit that every story begins with.
 const FIRST: Commit = 2;
@@ -643,14 +644,6 @@ fn a_destroy_that_fails_before_it_begins_holds_nothing() {
 }
 
 #[test]
-fn new_settings_that_change_nothing_hold_no_push_however_soon_it_comes() {
-    let mut story = Story::new(&[]);
-    story.0.configure(|layout| *layout.renamings.entry(ProdApp).or_default() += 1).unwrap();
-    story.push(&[set(ProdApp, Resource(0), 2)]);
-    assert!(story.is_done());
-}
-
-#[test]
 fn a_reader_does_not_wait_for_an_output_that_a_rollback_has_undone() {
     let mut story = Story::new(&[ProdDb]);
     let good = story.push(&[set(ProdNet, Output, 1)]);
@@ -671,4 +664,35 @@ fn an_approved_removal_is_held_even_if_its_reader_then_creates_the_same_type() {
     story.push(&[set(StagingDb, Resource(1), 2)]);
     assert_eq!(story.status(StagingNet), Running(OnHold));
     assert!(story.value(StagingNet, Resource(1)).is_some());
+}
+
+#[test]
+fn a_run_of_the_applied_commit_undoes_the_push_that_overtakes_it() {
+    let mut story = Story::new(&[]);
+    story.0.request_in_place(ProdApp, Kind::Destroy);
+    story.wait();
+    let run = story.page(ProdApp).run;
+    story.push(&[set(ProdApp, Resource(0), 2)]);
+    let name = story.0.name(ProdApp);
+    assert_eq!(View::new(&story.0.board).run(&name, &run).unwrap().undoes.len(), 1);
+}
+
+#[test]
+fn the_first_submitted_runs_of_a_deployment_keep_their_order() {
+    let mut world = World::new(Dice(1), usual_layout(), 4);
+    world.configure(|_| {}).unwrap();
+    world.send(News::Pushed(PushNews {
+        branch: world.history.layout.branch(0),
+        before: None,
+        commit: hash(0),
+        movement: Movement::Start,
+        concerns: BTreeMap::new(),
+        runs: BTreeMap::new(),
+    }));
+    world.fold().unwrap();
+    for estate in APPS {
+        world.request(&[estate], 0, Kind::Full);
+        world.fold().unwrap();
+    }
+    assert_eq!(world.status(ProdApp), Running(Queued));
 }

@@ -1,4 +1,4 @@
-//! What people can do to a deployment.
+//! People's actions on a deployment.
 
 use crate::history::{Proposal, Verdict};
 use crate::layout::{Estate, Layout};
@@ -20,7 +20,7 @@ pub(crate) struct Page {
     pub(crate) status: RunStatus,
     pub(crate) needs_person: bool,
     pub(crate) is_waiting: bool,
-    /// What its buttons send.
+    /// The news that its buttons send.
     pub(crate) approval: Option<(News, Deed)>,
     pub(crate) overriding: Option<(News, Deed)>,
 }
@@ -104,7 +104,15 @@ impl World {
             );
         }
         let at = i64::try_from(now).unwrap();
-        Request { at, runs, commit, kind, is_rollback: estates.len() > 1, saved_plan: None }
+        Request {
+            at,
+            runs,
+            commit,
+            kind,
+            replaces_uploads: kind == Kind::Upload,
+            is_rollback: estates.len() > 1,
+            saved_plan: None,
+        }
     }
 
     /// Puts back an earlier version of the board, while no job is running.

@@ -131,7 +131,7 @@ fn summarize(world: &World, estate: Estate, commit: Commit, kind: Kind, changes:
     }
 }
 
-/// What the files that a complete plan has used say about the pushes up to its commit.
+/// The concerns that a complete plan settles for the pushes up to its commit.
 fn concerns(world: &World, job: &Job, commit: Commit) -> Vec<(Tick, Concern)> {
     let estate = Layout::estate(&job.id.estate);
     let layout = &world.history.layout;
@@ -207,9 +207,7 @@ fn apply(world: &mut World, job: &Job) {
         // If it returns, it is a new reader.
         life.inputs.clear();
     }
-    // These runs apply nothing of their commit.
-    let is_in_place = matches!(kind, Kind::Variables | Kind::Destroy);
-    if !changes.is_empty() && commit < has && !is_in_place {
+    if !changes.is_empty() && commit < has {
         life.has = commit;
         if kind == Kind::Partial {
             history.veto_rollback(estate, has, commit, admitted);

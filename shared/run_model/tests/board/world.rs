@@ -16,7 +16,7 @@ use run_model::reference::EstateReference;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-/// What a piece of news stands for in the world.
+/// The real event behind a piece of news.
 #[derive(Clone, Debug)]
 pub(crate) enum Deed {
     None,
@@ -27,7 +27,7 @@ pub(crate) enum Deed {
     Configured(Box<Layout>),
 }
 
-/// What the world has seen of a run.
+/// The observed history of a run.
 #[derive(Clone, Default)]
 pub(crate) struct Trail {
     /// Its commit and kind, if a person has asked for it.
@@ -124,7 +124,7 @@ impl World {
         self.applying.values().any(|other| *other == estate)
     }
 
-    /// What any webhook and the schedule do: notes the pushes that the board lacks.
+    /// Notes the pushes that the board lacks, as a webhook or the schedule does.
     pub(crate) fn examine(&mut self) -> Verdict {
         let mut batch = Vec::new();
         for branch in 0..2 {

@@ -1,4 +1,4 @@
-//! What is known about branches and pull requests, and about the files that each estate uses.
+//! The records of branches, pull requests, and the files that each estate uses.
 //!
 //! Only `api`, `fetch` and `report` can write these records. They run no providers, so approvals
 //! may depend on them.

@@ -1,4 +1,4 @@
-//! What previews have shown about the files of an estate whose branch has had no run.
+//! The files that previews have used, for an estate whose branch has had no run.
 //!
 //! A pull request can falsify it, so it only spares an estate from a webhook's runs. The check of
 //! the branch ignores it.

@@ -340,7 +340,7 @@ webhook = {{ url = "http://127.0.0.1:{self.github.port}/told", secret = "notific
         """The description that a commit's status comes to, once its run has planned."""
         def told():
             found = self.status_of(sha, estate)
-            return found if found and found[0] == state and found[1] not in ("Planning", "Queued") else None
+            return found if found and found[0] == state and found[1] != "Planning" else None
 
         return until(f"{estate}: the commit's status {state}", told)[1]
 

@@ -7,7 +7,7 @@ A page runs from top to bottom in a temporary directory that holds a copy of `ex
 - A command must fail if, and only if, the page shows an `Error:` for it.
 - An id in a command stands for the one that an earlier command printed in its place.
 - The text after `Enter a value:` is the command's input.
-- `plumb serve` gets a free port, and runs until the page ends.
+- `plumb serve` gets a free port, and runs until the page ends or starts it again.
 - An `hcl`, `toml` or `python` block whose first line is `# PATH` is written to that file.
 - `/tmp/` stands for a directory of the page's own.
 
@@ -212,6 +212,8 @@ class Terminal:
 
     def run(self, command: str, answers: list[str]) -> tuple[int, str]:
         if command == "plumb serve":
+            if self.server:
+                self.server.stop()
             self.server = Server(self.directory, self.environment)
             self.server.await_line("Listening on")
             return 0, self.server.output

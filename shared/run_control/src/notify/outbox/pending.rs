@@ -13,8 +13,6 @@ use run_model::status::Status;
 use run_store::states::RunStateError;
 use run_store::tally::EventKind;
 
-const QUEUED: &str = "Queued";
-
 impl Outbox {
     /// Sets the status of a preview before it is fetched. The run of a push gets its own only from
     /// [`Outbox::record_order`], because a push that does not affect the estate gets no status.
@@ -33,24 +31,20 @@ impl Outbox {
         Ok(tally_notifier::publish(self, progress, pending, Retry::NewExecution).await.err())
     }
 
-    /// The estate's own status, if the run has yet to plan, or is queued.
+    /// The estate's own status, if the run has yet to plan.
     pub(super) async fn pending_status(
         &self,
         state: &Run,
     ) -> Result<Option<Box<EstateUpdate>>, RunStateError> {
-        let is_queued = state.kind().applies() && state.progress.waiting_for.is_some();
-        let is_pending = matches!(state.status(), Status::Requested | Status::Fetched)
-            || (is_queued && state.status() == Status::Planned);
-        if state.request.is_undeclared || !is_pending {
+        if state.request.is_undeclared
+            || !matches!(state.status(), Status::Requested | Status::Fetched)
+        {
             return Ok(None);
         }
         tally_notifier::expect_other_previews(self, state).await?;
         let report = Report::from_run(state, String::new(), self.pages.as_deref());
         let position = Position::for_start(state);
-        let mut status = StatusUpdate::from_report(&report, StatusKind::Estate);
-        if is_queued && let Some(status) = &mut status {
-            QUEUED.clone_into(&mut status.description);
-        }
+        let status = StatusUpdate::from_report(&report, StatusKind::Estate);
         Ok(report
             .commit
             .map(|commit| Box::new(EstateUpdate { commit, position, status, section: None })))

@@ -55,7 +55,7 @@ impl Ledgers {
     }
 }
 
-/// What the runs and the logs show of a lost board. The stored ledgers are outdated by then.
+/// Rebuilds a lost board from the runs and logs. The stored ledgers are outdated by then.
 pub async fn records_from_runs(
     states: &RunStates,
     deployment: &Deployment,

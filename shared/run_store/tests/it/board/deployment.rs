@@ -63,6 +63,7 @@ pub(super) fn request(number: usize, run: &str, at: i64) -> News {
         runs: BTreeMap::from([(estate(number), RunId::from_stored(run))]),
         commit: RequestedCommit::Head,
         kind: Kind::Full,
+        replaces_uploads: false,
         is_rollback: false,
         saved_plan: None,
     })
