@@ -129,7 +129,7 @@ fn run_of(payload: &Value) -> Value {
     fields.iter().find_map(|field| payload.get(field)).cloned().unwrap_or_default()
 }
 
-/// What `report` responds if nothing makes a run wait.
+/// The response of `report` if nothing makes a run wait.
 fn usual_response(job: &str, payload: &Value) -> Option<Value> {
     let run = run_of(payload);
     let response = &payload["response"];

@@ -9,7 +9,7 @@ use state_machine::executions::{ExecutionError, Executions};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// What ends the wait of a preview.
+/// The event that ends the wait of a preview.
 #[derive(Clone, Copy)]
 enum Wait {
     None,

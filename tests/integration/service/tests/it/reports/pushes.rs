@@ -1,4 +1,4 @@
-//! What `report` asks the host about a push: the files that it changed, and its place in the
+//! The requests of `report` about a push: the files that it changed, and its place in the
 //! branch's history.
 
 use super::rig::{FILES, rig};

@@ -140,7 +140,7 @@ impl Service {
         self.work().await.unwrap()
     }
 
-    /// What pages show of an estate.
+    /// An estate as pages show it.
     pub(super) async fn shown(&self, estate: &str) -> ShownEstate {
         let environment = &self.scene.environment;
         let states = environment.run_states().await.unwrap();
