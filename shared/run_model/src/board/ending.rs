@@ -1,6 +1,6 @@
 //! Admits applies, and notes how runs end.
 
-use super::estate_set::EstateIndex;
+use super::estate_set::{EstateIndex, EstateSet};
 use super::facts::{
     Admission, Board, Contents, Estate, Followed, Mark, MarkKey, Phase, Run, RunIndex,
 };
@@ -233,7 +233,9 @@ fn tell_readers(
     let applied = board.estates[index].contents.applied.push;
     let only_follows =
         !run.is_requested() && !board.has_between(index, applied, run.position.reach);
-    for other in order[index].readers.iter().copied() {
+    let mut readers = possible_readers(board, index);
+    readers.add_all(&order[index].readers.iter().copied().collect());
+    for other in readers.iter() {
         let has_target = board.target(other).commit.is_some();
         let reader = &mut board.estates[other];
         // A plan that is being made may use more outputs than the board knows.
@@ -249,7 +251,9 @@ fn tell_readers(
         }
         reader.retarget(now, Cause::Outputs(name.clone(), run.id.clone()));
         // Every cycle has a step against the order, so outputs cannot go round for ever.
-        let is_circular = only_follows && (order[other].depth, other) < (order[index].depth, index);
+        let is_circular = only_follows
+            && order[other].inputs.contains(&index)
+            && (order[other].depth, other) < (order[index].depth, index);
         for change in changes.iter().copied() {
             reader.follows.insert(change, Followed { since: now, run: Some(run.id.clone()) });
             if is_circular {
@@ -257,6 +261,20 @@ fn tell_readers(
             }
         }
     }
+}
+
+/// The estates that may read this one under an earlier name, until a run of theirs succeeds.
+fn possible_readers(board: &Board, index: EstateIndex) -> EstateSet {
+    let mut readers = EstateSet::default();
+    for (other, estate) in board.estates.values().enumerate() {
+        if other != index
+            && estate.lacks_settings()
+            && estate.reads.iter().any(|name| board.settings_of(name).is_none())
+        {
+            readers.insert(other);
+        }
+    }
+    readers
 }
 
 /// The rollback that a run is a part of, even if its estate has got another target since.

@@ -420,6 +420,11 @@ impl Estate {
         self.is_removed && self.runs.is_empty()
     }
 
+    /// Whether it has had no successful run since it got new settings.
+    pub(super) fn lacks_settings(&self) -> bool {
+        self.follows.values().any(|followed| followed.run.is_none())
+    }
+
     pub(super) fn applied_releases(&self) -> impl Iterator<Item = &Release> {
         self.releases.iter().filter(|release| release.at <= self.contents.applied_release)
     }

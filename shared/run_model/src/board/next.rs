@@ -71,7 +71,7 @@ fn step(rules: &Rules<'_>, estate: EstateIndex, run: &Run, is_busy: bool) -> Opt
             PlanResult::Changes => {
                 let must_wait = facts.settings.is_paused
                     || rules.needs_person(estate, run, &awaited)
-                    || rules.waits.may_have_unknown_reader(estate, run);
+                    || rules.waits.may_have_unknown_reader(plan);
                 (!must_wait).then_some(Step::Apply)
             }
         },

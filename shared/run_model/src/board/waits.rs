@@ -3,7 +3,7 @@
 use super::estate_set::{EstateIndex, EstateSet};
 use super::facts::{Board, Phase, Run};
 use super::order::Order;
-use super::terms::{Cause, Extent, Kind, Removal, Setback, Tick};
+use super::terms::{Cause, Extent, Kind, Plan, Removal, Setback, Tick};
 use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -72,6 +72,9 @@ pub(super) struct Waits<'b> {
     creators: BTreeMap<&'b str, EstateSet>,
     /// For each estate, those of a lower rank.
     lower: Vec<EstateSet>,
+    /// Whether an estate with new settings is planning. After a rename, only its plan shows what it
+    /// reads.
+    is_learning_reads: bool,
 }
 
 impl<'b> Waits<'b> {
@@ -84,7 +87,11 @@ impl<'b> Waits<'b> {
             }
         }
         let lower = vec![EstateSet::default(); board.estates.len()];
-        let mut waits = Waits { board, order, open: open_changes(board), creators, lower };
+        let is_learning_reads = board.estates.values().any(|estate| {
+            estate.lacks_settings() && estate.runs.iter().any(|run| run.phase == Phase::Planning)
+        });
+        let open = open_changes(board);
+        let mut waits = Waits { board, order, open, creators, lower, is_learning_reads };
         let mut lower = EstateSet::default();
         for rank in waits.ranks() {
             waits.lower[rank.estate].clone_from(&lower);
@@ -219,18 +226,9 @@ impl<'b> Waits<'b> {
         (run.kind == Kind::Full && !is_move && is_current && !takes_back).then_some(removal)
     }
 
-    /// Whether a removal may have a reader that only its job will show. After new settings, an
-    /// estate may read this one under an earlier name.
-    pub(super) fn may_have_unknown_reader(&self, estate: EstateIndex, run: &Run) -> bool {
-        if self.removal(estate, run).is_none() {
-            return false;
-        }
-        let lacking = self.lacking(&self.board.carried(estate, run.position.reach));
-        lacking.iter().filter(|other| *other != estate).any(|other| {
-            let facts = &self.board.estates[other];
-            facts.follows.values().any(|followed| followed.run.is_none())
-                && facts.runs.iter().any(|run| run.job().is_some())
-        })
+    /// Whether a plan is a removal that may have a reader which the board is about to learn of.
+    pub(super) fn may_have_unknown_reader(&self, plan: &Plan) -> bool {
+        self.is_learning_reads && plan.removal.is_some()
     }
 
     /// The readers that have to go before a run, because it is a removal.

@@ -98,6 +98,8 @@ pub(crate) struct Life {
     pub(crate) restored: Option<Time>,
     /// The pushes that touch it, although nobody could tell at the time.
     pub(crate) hidden: BTreeSet<Commit>,
+    /// The commits that a person has requested when they were too old to be remembered.
+    pub(crate) forgotten: BTreeSet<Commit>,
     pub(crate) images: Images,
 }
 
@@ -174,6 +176,12 @@ impl History {
 
     pub(crate) fn life(&mut self, estate: Estate) -> &mut Life {
         self.lives.get_mut(&estate).unwrap()
+    }
+
+    /// Whether a commit is so old that it may be older than all that are remembered.
+    pub(crate) fn is_forgotten(&self, branch: usize, commit: Commit) -> bool {
+        let later = self.repository.range(branch, commit, self.repository.head(branch));
+        later.len() >= self.remembered_pushes
     }
 
     /// The estates whose outputs an estate's real objects use.

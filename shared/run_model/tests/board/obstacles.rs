@@ -39,13 +39,11 @@ fn has_cause(
     let commit = run.commit.map_or(0, commit_of);
     let named: Estates = hold.estates.iter().map(|name| Layout::estate(name)).collect();
     let staging = layout.in_earlier_stages(estate);
-    // A forgotten commit may be older than all others.
-    let repository = &history.repository;
-    let later = repository.range(estate.branch(), commit, repository.head(estate.branch()));
-    let is_forgotten = later.len() >= history.remembered_pushes;
+    let is_forgotten = history.is_forgotten(estate.branch(), commit);
     let has_gone_beyond = |other: &Estate| {
         let life = &history.lives[other];
         is_forgotten
+            || life.forgotten.contains(&life.has)
             || life.best() > commit
             || life.applies.iter().any(|(_, applied, _)| *applied > commit)
     };

@@ -29,6 +29,12 @@ const RARE_SEEDS: [u64; 13] = [
     13_008_061, // A rollback drops the read of a renamed estate.
     13_017_314, // A renamed estate is rolled back twice, the second time less far.
 ];
+const RARE_SEEDS_WITH_RELEASES: [u64; 4] = [
+    15_018_566, // Without webhooks, a release takes back a part of a later commit.
+    16_009_023, // A rollback arrives while a release is being applied.
+    18_002_679, // A renamed estate changes an output while its reader plans.
+    18_014_259, // An estate is rolled back to a forgotten commit, and then less far.
+];
 const STEPS: usize = 130;
 
 fn some_estates(dice: &mut Dice, percent: usize) -> Estates {
@@ -213,7 +219,7 @@ fn converge(world: &mut World) -> Verdict {
 
 fn seeds() -> Vec<u64> {
     let Ok(seeds) = std::env::var("BOARD_SEEDS") else {
-        return GATE_SEEDS.chain(RARE_SEEDS).collect();
+        return GATE_SEEDS.chain(RARE_SEEDS).chain(RARE_SEEDS_WITH_RELEASES).collect();
     };
     let (first, end) = seeds.split_once("..").unwrap();
     (first.parse::<u64>().unwrap()..end.parse().unwrap()).collect()

@@ -382,6 +382,9 @@ impl World {
         for estate in estates.iter().copied() {
             let head = self.noted_head(estate.branch());
             let has = self.history.lives[&estate].has;
+            if self.history.is_forgotten(estate.branch(), commit) {
+                self.history.life(estate).forgotten.insert(commit);
+            }
             if commit < head {
                 self.history.sent_back.insert(estate);
                 if kind == Kind::Full {

@@ -221,6 +221,17 @@ fn outputs_reach_the_readers_of_a_renamed_estate() {
 }
 
 #[test]
+fn production_waits_for_a_reader_that_has_not_planned_since_a_rename() {
+    let mut story = Story::new(&[StagingDb]);
+    story.0.configure(|layout| layout.renamings.extend([(StagingNet, 1)])).unwrap();
+    story.decline(StagingDb);
+    story.push(&[set(StagingNet, Output, 2), set(ProdNet, Output, 2)]);
+    assert_eq!(story.status(ProdNet), Running(Queued));
+    story.finish();
+    assert!(story.is_done());
+}
+
+#[test]
 fn a_run_waits_while_an_apply_is_changing_its_inputs() {
     let mut story = Story::new(&[]);
     story.push_only(&[set(Shared, Output, 2)]);
