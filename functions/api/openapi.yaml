@@ -1,7 +1,7 @@
 openapi: 3.1.0
 info:
   title: Plumbline
-  version: 0.1.4
+  version: 0.1.6
   description: |
     Sign requests with AWS credentials (Signature Version 4, service execute-api). The deployment's deployment.toml grants permissions.
     No request waits for a run: the response is 202 with the run's id, and GET /runs/{run} shows its progress.

@@ -10,8 +10,8 @@ use values::address::{ProviderAddress, ResourceMode};
 use values::{PathStep, Value};
 
 /// The earlier engines whose plans this one is tested to apply. Releases 0.1.0 to 0.1.2 all
-/// recorded the same version.
-pub(super) const COMPATIBLE_ENGINES: [&str; 2] = ["0.1.0", "0.1.3"];
+/// recorded the same version, and so did 0.1.4 and 0.1.5.
+pub(super) const COMPATIBLE_ENGINES: [&str; 3] = ["0.1.0", "0.1.3", "0.1.4"];
 
 /// The output definitions of a plan without [assumptions](super::inputs::Assumptions). It has no
 /// digests of them, so only the values of the outputs that it changes can be compared.
