@@ -525,6 +525,10 @@ Resources:
       Bucket: {Ref: Bucket}
       PolicyDocument:
         Version: "2012-10-17"
+        # plumb settings reads the stack's release here.
+        # BEGIN GENERATED release
+        Id: plumbline-0.1.6
+        # END GENERATED
         Statement:
           - Sid: TlsOnly
             Effect: Deny

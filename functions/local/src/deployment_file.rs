@@ -30,18 +30,6 @@ pub(crate) fn parse(content: &[u8]) -> Result<Deployment, Box<dyn Error + Send +
     Ok(Deployment::parse(&encoding::decode(content)?)?)
 }
 
-/// An error of [`parse`], with a note if another release may accept the file.
-pub(crate) fn explain(error: &dyn Error) -> String {
-    let message = error.to_string();
-    // The errors of `serde` have no kind.
-    if !message.contains("unknown field") && !message.contains("unknown value") {
-        return message;
-    }
-    format!(
-        "{message}\n\nThe deployment may run another release than this plumb, and know that setting. If it already has the setting and \"plumb runs list\" still works, the setting is valid: do not remove it or restore an older version, but use the plumb of the deployment's release."
-    )
-}
-
 /// Whether `plumb settings restore` may keep or bring back this version. An empty file parses, but
 /// an editor may be in the middle of saving it, or an upload may have failed.
 pub(crate) fn is_usable(content: &[u8]) -> bool {

@@ -70,6 +70,15 @@ pub(crate) fn announce(local: &LocalDeployment, mut address: SocketAddr) -> io::
     Ok(file)
 }
 
+pub(crate) fn is_running(local: &LocalDeployment) -> bool {
+    locked_address_file(local).is_some()
+}
+
+fn locked_address_file(local: &LocalDeployment) -> Option<File> {
+    let file = File::open(local.folder.join(ADDRESS_FILE)).ok()?;
+    matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock)).then_some(file)
+}
+
 /// A running server.
 pub(crate) struct LocalServer {
     /// The server's base URL.
@@ -83,8 +92,7 @@ impl LocalServer {
         let (root, project) =
             project::locate(&session.directory.path, &session.environment).ok()?;
         let deployment = LocalDeployment::new(project, folder(&root));
-        let mut file = File::open(deployment.folder.join(ADDRESS_FILE)).ok()?;
-        let Err(TryLockError::WouldBlock) = file.try_lock_shared() else { return None };
+        let mut file = locked_address_file(&deployment)?;
         let mut text = String::new();
         file.read_to_string(&mut text).ok()?;
         let address =

@@ -5,6 +5,7 @@ mod cli_config;
 mod command_table;
 mod commands;
 mod deployment_file;
+mod deployment_release;
 mod early_providers;
 mod environment;
 mod failure;

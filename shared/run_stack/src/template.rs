@@ -8,6 +8,7 @@
 //! - `protected_keys denied`, `protected_keys open`: the keys of protected estates, for each set.
 //! - `protected_entries`: the constraints of the parameter `ProtectedEstates`.
 //! - `expiry`: the lifecycle rules of the table of keys.
+//! - `release`: the `Id` of the bucket's policy, which names this release.
 //!
 //! A list item for a protected worker depends on `HasProtectedEstates`, unless the block's
 //! condition says `protected`.
@@ -20,6 +21,7 @@ use crate::functions::{Function, all_functions};
 use crate::protected_entries::{constraints, resources};
 use run_model::protection::{KEYS_DENIED_TO_STANDARD, KEYS_OPEN_TO_PROTECTED};
 use run_store::keys::{Row, TABLE};
+use run_store::stack_release::{ID_PREFIX, THIS_RELEASE};
 use std::collections::BTreeSet;
 
 const BEGIN: &str = "# BEGIN GENERATED ";
@@ -87,6 +89,7 @@ impl Generator {
             (("protected_keys", "open"), None) => Ok(resources(KEYS_OPEN_TO_PROTECTED)),
             (("protected_entries", ""), None) => Ok(constraints()),
             (("expiry", ""), None) => Ok(TABLE.iter().filter_map(lifecycle_rule).collect()),
+            (("release", ""), None) => Ok(format!("Id: {ID_PREFIX}{THIS_RELEASE}\n")),
             _ => Err(format!("`{block}` is not a block")),
         }
     }

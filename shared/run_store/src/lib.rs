@@ -27,6 +27,7 @@ mod recent;
 mod recent_keys;
 pub mod rendering;
 pub mod run_list;
+pub mod stack_release;
 pub mod standard_artifacts;
 pub mod standing;
 pub mod states;

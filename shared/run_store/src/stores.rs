@@ -5,7 +5,8 @@
 //! to one and not another, and so that the expiry of artifacts affects none of them. On S3 they are
 //! in the artifacts bucket. With a directory store they are folders in the project.
 
-use aws_sdk_s3::error::DisplayErrorContext;
+use crate::stack_release::StackRelease;
+use aws_sdk_s3::error::{DisplayErrorContext, ProvideErrorMetadata};
 use aws_sdk_s3::presigning::PresigningConfig;
 use backends::StoreEnvironment;
 use backends::aws::retrying::log_failure;
@@ -16,6 +17,7 @@ use project_settings::{ArtifactsTable, Project, S3Table, StoreTable};
 use records::s3::{S3Artifacts, S3Store};
 use records::{ArtifactStore, Key, Opening, RecordStore, StoreError};
 use run_model::protection::ProtectedEstates;
+use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Arc, LazyLock};
@@ -127,17 +129,45 @@ impl<'a> DeploymentStores<'a> {
 
     /// The protected estates, as the bucket's policy enforces them. `None` if it cannot be read.
     pub async fn protected_estates(&self) -> Option<ProtectedEstates> {
-        let Some(table) = self.bucket() else { return Some(ProtectedEstates::default()) };
-        let connection = connect(table, SETTINGS, self.store_environment)
-            .await
-            .inspect_err(|error| tracing::warn!(%error, "cannot open the bucket"))
-            .ok()?;
-        let request = connection.s3().get_bucket_policy().bucket(&table.bucket);
-        let response = request.send().await;
-        let response =
-            response.inspect_err(|error| log_failure("s3:GetBucketPolicy", &table.bucket, error));
-        let policy = serde_json::from_str(response.ok()?.policy()?).ok()?;
-        Some(ProtectedEstates::from_bucket_policy(&policy))
+        if self.bucket().is_none() {
+            return Some(ProtectedEstates::default());
+        }
+        match self.bucket_policy().await {
+            Ok(policy) => policy.as_ref().map(ProtectedEstates::from_bucket_policy),
+            Err(error) => {
+                tracing::warn!(%error, "cannot find the protected estates");
+                None
+            }
+        }
+    }
+
+    /// The release of the stack that reads the settings in the bucket.
+    ///
+    /// # Errors
+    /// If the bucket's policy cannot be read.
+    pub async fn stack_release(&self) -> Result<StackRelease, BucketPolicyError> {
+        let policy = self.bucket_policy().await?;
+        Ok(policy.as_ref().map_or(StackRelease::NoStack, StackRelease::from_bucket_policy))
+    }
+
+    /// `None` if there is no bucket, or it has no policy.
+    async fn bucket_policy(&self) -> Result<Option<Value>, BucketPolicyError> {
+        let Some(table) = self.bucket() else { return Ok(None) };
+        let connection = connect(table, SETTINGS, self.store_environment).await?;
+        let unreadable =
+            |cause: String| BucketPolicyError::Unreadable { bucket: table.bucket.clone(), cause };
+        match connection.s3().get_bucket_policy().bucket(&table.bucket).send().await {
+            Ok(response) => serde_json::from_str(response.policy().unwrap_or_default())
+                .map_err(|error| unreadable(error.to_string())),
+            Err(error) if error.code() == Some("NoSuchBucketPolicy") => Ok(None),
+            Err(error) => {
+                log_failure("s3:GetBucketPolicy", &table.bucket, &error);
+                Err(unreadable(match error.code() {
+                    Some(code) => code.to_owned(),
+                    None => error.to_string(),
+                }))
+            }
+        }
     }
 
     /// Signs a request that writes one artifact. The signature covers the key, the size and the
@@ -184,4 +214,16 @@ impl<'a> DeploymentStores<'a> {
             }
         })
     }
+}
+
+/// A bucket's policy cannot be read.
+#[derive(Debug, thiserror::Error)]
+pub enum BucketPolicyError {
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error(
+        "cannot read the policy of the bucket {bucket}: {cause}. Check that you have the \
+         s3:GetBucketPolicy permission"
+    )]
+    Unreadable { bucket: String, cause: String },
 }

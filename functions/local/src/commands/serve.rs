@@ -12,7 +12,7 @@ use crate::serve::{
 use crate::session::Session;
 use crate::signals::Signals;
 use crate::working_directory::STORE;
-use crate::{WATCHDOG, deployment_file, local_records, local_server, project};
+use crate::{WATCHDOG, deployment_file, deployment_release, local_records, local_server, project};
 use project_settings::{DirectoryTable, FILE, Project, StoreTable};
 use providers::SchemaCache;
 use providers::plugin::watchdog::WatchdogCommand;
@@ -79,6 +79,8 @@ async fn serve(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let executions = DirectoryStore::open(local.executions(), Opening::Create).await;
     let executions: Arc<dyn RecordStore> = Arc::new(executions.map_err(cannot_be_kept)?);
     let _folder_lock = lock_folder(&*executions, &local).await?;
+    deployment_release::record_server(&local)
+        .map_err(|error| Failure::from_error("Failed to record the server's release", &error))?;
     deployment_file::keep_if_valid(&local);
     remove_step_folders(&local);
     let listener = TcpListener::bind(address).await.map_err(|error| {

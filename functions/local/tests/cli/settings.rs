@@ -2,6 +2,7 @@
 
 use crate::scene::{Scene, flat};
 use crate::stores::bucket;
+use std::fs::File;
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdout, Command};
 use test_servers::{Answer, BucketServer};
@@ -10,6 +11,7 @@ const OBJECT: &str = "settings/deployment.toml";
 const COPY: &str = ".plumb/deployment.toml";
 const SERVED: &str = ".plumb/serve/deployment.toml";
 const DRAFT: &str = ".plumb/serve/deployment.draft.toml";
+const RELEASE: &str = ".plumb/serve/release";
 const PULL: &[&str] = &["settings", "pull"];
 const PUSH: &[&str] = &["settings", "push", "-auto-approve"];
 const RESTORE: &[&str] = &["settings", "restore", "-auto-approve"];
@@ -221,17 +223,73 @@ fn a_difference_shows_no_address_of_an_invalid_file() {
     }
 }
 
+/// Gives the bucket the policy of a stack, with this `Id`.
+fn set_policy(server: &BucketServer, id: Option<&str>) {
+    let policy = serde_json::json!({"Id": id, "Statement": [{"Sid": "NoAdministration"}]});
+    server.set("policy", &policy.to_string());
+}
+
 #[test]
-fn a_verdict_says_that_the_deployment_may_run_another_release() {
-    const NOTE: &str = "The deployment may run another release";
+fn an_older_plumb_does_not_replace_the_settings_of_a_stack() {
+    const NEWER: &str = "future_key = true\n";
     let server = stack();
     let scene = clone_of(&server);
-    assert!(scene.succeed(RESTORE).stdout.contains(NOTE));
-    server.put(OBJECT, "future_key = true\n");
-    assert!(scene.run(RESTORE).stdout.contains(NOTE));
-    assert!(flat(&scene.run(&["doctor"]).stdout).contains(NOTE));
-    scene.succeed(PULL);
-    scene.run(PUSH).assert_refused(NOTE);
+    set_policy(&server, Some("plumbline-99.0.0"));
+    server.put(OBJECT, NEWER);
+    edit(&scene, COPY, &named("second"));
+    for command in [RESTORE, PUSH, &[PUSH, &["-force"]].concat(), &["settings", "diff"]] {
+        scene.run(command).assert_refused("Run this command with plumb 99.0.0.");
+    }
+    assert_eq!(server.get(OBJECT).unwrap(), NEWER);
+    let checked = flat(&scene.run(&["doctor"]).stdout);
+    assert!(checked.contains("runs release 99.0.0") && !checked.contains("restore"), "{checked}");
+}
+
+#[test]
+fn a_newer_plumb_pushes_once_the_stack_is_upgraded_or_deleted() {
+    let server = stack();
+    let scene = clone_of(&server);
+    edit(&scene, COPY, &named("second"));
+    set_policy(&server, None);
+    scene.run(PUSH).assert_refused("Upgrade the stack first");
+    assert_eq!(server.get(OBJECT).unwrap(), named("first"));
+
+    let template = include_str!("../../../../template.yaml");
+    let id = template.lines().find(|line| line.trim_start().starts_with("Id: plumbline-"));
+    set_policy(&server, id.unwrap().trim_start().strip_prefix("Id: "));
+    scene.succeed(PUSH);
+
+    server.unset("policy");
+    scene.write(COPY, named("third").as_bytes());
+    scene.succeed(PUSH);
+}
+
+#[test]
+fn a_push_needs_the_permission_to_read_the_stacks_release() {
+    let server = stack();
+    let scene = clone_of(&server);
+    server.intercept(|request| {
+        request.query.starts_with("policy").then(|| Answer::s3_error(403, "AccessDenied", "No."))
+    });
+    edit(&scene, COPY, &named("second"));
+    scene.run(PUSH).assert_refused("s3:GetBucketPolicy");
+}
+
+#[test]
+fn a_server_of_another_release_keeps_its_settings_unless_it_is_stopped_for_an_upgrade() {
+    let scene = Scene::new(&[(SERVED, INVALID), (RELEASE, "99.0.0\n")]);
+    scene.write(".plumb/serve/deployment.toml.valid", named("first").as_bytes());
+    scene.run(RESTORE).assert_refused("Run this command with plumb 99.0.0.");
+
+    scene.write(RELEASE, b"0.0.1\n");
+    let running = File::create(scene.path().join(".plumb/serve/address")).unwrap();
+    running.lock().unwrap();
+    scene.run(RESTORE).assert_refused("Restart the server with this plumb");
+    assert_eq!(scene.read(SERVED), INVALID.as_bytes());
+
+    running.unlock().unwrap();
+    scene.succeed(RESTORE);
+    assert_eq!(scene.read(SERVED), named("first").as_bytes());
 }
 
 #[test]

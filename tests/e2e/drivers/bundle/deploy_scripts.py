@@ -323,6 +323,8 @@ def one_command(terminal):
     assert function_limits(Deployed("plumbline"))["Apply"] == (3008, 1800) and "plumbline-probe" not in statuses()
     assert output.count(" succeeded in ") == 5 and "Apply complete! Resources: 1 added" in output, output
     assert f"BUCKET={Deployed('plumbline').bucket} " in output and first_resource("plumbline"), output
+    policy = client("s3").get_bucket_policy(Bucket=Deployed("plumbline").bucket)["Policy"]
+    assert re.fullmatch(r"plumbline-\d+\.\d+\.\d+.*", json.loads(policy)["Id"]), "plumb settings reads the release there"
     return "one command of an unpacked archive takes an account without a stack to an applied resource"
 
 

@@ -3,6 +3,7 @@
 use super::findings::{Area, Findings};
 use crate::commands::serve;
 use crate::commands::setup::{self, Obstacle};
+use crate::deployment_release::{self, CannotValidate};
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
 use crate::session::Session;
@@ -118,7 +119,12 @@ impl Target {
         let deployment = match deployment_file::parse(&settings) {
             Ok(parsed) => parsed,
             Err(error) => {
-                let error = deployment_file::explain(&*error);
+                let checked = check_release(session, &root, &project, bucket.is_some()).await;
+                if let Err(CannotValidate { problem, fix }) = checked {
+                    let message = format!("This plumb cannot read deployment.toml: {error}");
+                    findings.fail(Area::Settings, message, format!("{problem} {fix}"));
+                    return Ok(None);
+                }
                 let message = format!("deployment.toml is invalid: {error}");
                 let option = bucket.map(|bucket| format!(" -bucket={}", shell_word(&bucket)));
                 let fix = format!(
@@ -162,6 +168,21 @@ fn bucket_of(project: &Project) -> Option<&str> {
         StoreTable::S3(table) => Some(&table.bucket),
         StoreTable::Dir(_) | StoreTable::Kubernetes(_) => None,
     }
+}
+
+async fn check_release(
+    session: &Session,
+    root: &Path,
+    project: &Project,
+    is_stack: bool,
+) -> Result<(), CannotValidate> {
+    if !is_stack {
+        let local = LocalDeployment::new(Project::default(), local_server::folder(root));
+        return deployment_release::check_server(&local);
+    }
+    let store_environment = session.store_environment();
+    let stores = DeploymentStores { project, root, store_environment: &*store_environment };
+    deployment_release::check_stack(&stores).await
 }
 
 fn for_server(root: &Path, project: &Project) -> Result<Resources, Box<dyn Error>> {

@@ -4,7 +4,7 @@ use crate::deployment_file::{self, read_if_exists};
 use crate::failure::Failure;
 use crate::session::Session;
 use crate::whole_file::Readers;
-use crate::{local_server, working_directory};
+use crate::{deployment_release, local_server, working_directory};
 use project_settings::Project;
 use records::s3::S3Store;
 use records::{Key, RecordStore, StoreError, Version};
@@ -30,6 +30,14 @@ pub(super) enum LiveSettings {
     Server(Box<LocalDeployment>),
 }
 
+/// What a command does with the settings.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    Copy,
+    /// Only a program of the deployment's release may.
+    Validate,
+}
+
 /// The settings at one moment.
 pub(super) struct Revision {
     /// `None` if they do not exist.
@@ -51,6 +59,7 @@ impl LiveSettings {
         root: &Path,
         mut project: Project,
         bucket: Option<&str>,
+        purpose: Purpose,
     ) -> Result<LiveSettings, Failure> {
         if let Some(bucket) = bucket {
             deployment_file::use_bucket(&mut project, bucket)?;
@@ -64,6 +73,9 @@ impl LiveSettings {
             };
             let store = stores.settings_in_bucket().await;
             if let Some(store) = store.map_err(|error| Failure::from_error(UNREADABLE, &error))? {
+                if purpose == Purpose::Validate {
+                    deployment_release::check_stack(&stores).await?;
+                }
                 let key = keys::deployment_settings().map_err(unreadable)?;
                 return Ok(LiveSettings::Stack { store, key, bucket: bucket.map(str::to_owned) });
             }
@@ -73,7 +85,11 @@ impl LiveSettings {
             let detail = "For a stack, add -bucket=NAME with its Bucket output, or set that bucket under [store.s3] in plumb.toml. For plumb serve, run this command in the server's clone, after \"plumb setup\".";
             return Err(Failure::error("No deployment found", detail));
         }
-        Ok(LiveSettings::Server(Box::new(LocalDeployment::new(project, folder))))
+        let local = LocalDeployment::new(project, folder);
+        if purpose == Purpose::Validate {
+            deployment_release::check_server(&local)?;
+        }
+        Ok(LiveSettings::Server(Box::new(local)))
     }
 
     /// A command of `plumb` for this deployment, in quotes.

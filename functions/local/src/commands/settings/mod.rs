@@ -11,7 +11,7 @@ use crate::flags::Flags;
 use crate::invocation::Invocation;
 use crate::session::Session;
 use crate::{deployment_file, project};
-use live::{LiveSettings, Revision};
+use live::{LiveSettings, Purpose, Revision};
 use working_copy::{Basis, WorkingCopy};
 
 const CHANGED: &str = "The settings have changed since you pulled them";
@@ -32,16 +32,20 @@ pub(super) async fn restore(invocation: &Invocation, environment: ProcessEnviron
     super::run_in_session(invocation, environment, bring_back).await
 }
 
-async fn open(session: &Session, flags: &Flags) -> Result<(LiveSettings, WorkingCopy), Failure> {
+async fn open(
+    session: &Session,
+    flags: &Flags,
+    purpose: Purpose,
+) -> Result<(LiveSettings, WorkingCopy), Failure> {
     flags.at_most(0, "This command takes no arguments.")?;
     let (root, project) = project::locate(&session.directory.path, &session.environment)?;
-    let live = LiveSettings::open(session, &root, project, flags.value("bucket")).await?;
+    let live = LiveSettings::open(session, &root, project, flags.value("bucket"), purpose).await?;
     let copy = WorkingCopy::new(root, &live);
     Ok((live, copy))
 }
 
 async fn download(session: &Session, flags: &Flags) -> Result<u8, Failure> {
-    let (live, copy) = open(session, flags).await?;
+    let (live, copy) = open(session, flags, Purpose::Copy).await?;
     let Some(content) = live.read().await?.content else {
         let detail = format!(
             "{live} does not exist. Write {copy} with \"plumb setup\", and run {}. If it was deleted, run {}.",
@@ -60,7 +64,7 @@ async fn download(session: &Session, flags: &Flags) -> Result<u8, Failure> {
 }
 
 async fn compare(session: &Session, flags: &Flags) -> Result<u8, Failure> {
-    let (live, copy) = open(session, flags).await?;
+    let (live, copy) = open(session, flags, Purpose::Validate).await?;
     let content = copy.read_valid(&live)?;
     let current = live.read().await?;
     if current.has(&content) {
@@ -82,7 +86,7 @@ async fn compare(session: &Session, flags: &Flags) -> Result<u8, Failure> {
 }
 
 async fn upload(session: &Session, flags: &Flags) -> Result<u8, Failure> {
-    let (live, copy) = open(session, flags).await?;
+    let (live, copy) = open(session, flags, Purpose::Validate).await?;
     let content = copy.read_valid(&live)?;
     let current = live.read().await?;
     if current.has(&content) {
@@ -129,25 +133,23 @@ fn other_deployment(copy: &WorkingCopy, origin: &str, live: &LiveSettings) -> St
 }
 
 async fn bring_back(session: &Session, flags: &Flags) -> Result<u8, Failure> {
-    let (live, _) = open(session, flags).await?;
+    let (live, _) = open(session, flags, Purpose::Validate).await?;
     let current = live.read().await?;
-    let pull = live.command("settings pull");
-    let push = live.command("settings push");
     let problem = match current.content.as_deref() {
         Some(content) if deployment_file::is_usable(content) => {
-            session.reporter.print(&format!(
-                "{live} is valid for this plumb, so nothing was restored.\n\nThe deployment may run another release. If it refuses the settings, its error names the line. Run {pull}, correct or remove that setting, and run {push}.\n"
-            ));
+            session.reporter.print(&format!("{live} is valid, so nothing was restored.\n"));
             return Ok(0);
         }
         Some(content) => match deployment_file::parse(content) {
             Ok(_) => "is empty.".to_owned(),
-            Err(error) => format!("is invalid: {}", deployment_file::explain(&*error)),
+            Err(error) => format!("is invalid: {error}"),
         },
         None => "does not exist.".to_owned(),
     };
     session.reporter.print(&format!("{live} {problem}\n\n"));
     let Some(content) = live.last_valid().await? else {
+        let pull = live.command("settings pull");
+        let push = live.command("settings push");
         let detail = format!(
             "No valid version of {live} is kept. Run {pull}, correct the file, and run {push}."
         );

@@ -47,7 +47,6 @@ impl WorkingCopy {
             return Err(Failure::error("No copy of the settings", detail));
         };
         if let Err(error) = deployment_file::parse(&content) {
-            let error = deployment_file::explain(&*error);
             return Err(Failure::error("Invalid deployment.toml", format!("In {self}: {error}")));
         }
         Ok(content)
