@@ -1106,6 +1106,7 @@ Resources:
           PLUMB__STORE__S3__REGION: {Ref: AWS::Region}
           PLUMB__STORE__S3__BUCKET_OWNER: {Ref: AWS::AccountId}
           PLUMB_API: {Fn::GetAtt: [HttpApi, ApiEndpoint]}
+          PLUMB_WORKER_TIMEOUT_SECONDS: {Ref: WorkerTimeoutSeconds}
           PLUMB_PROTECTED_ESTATES: {Fn::If: [HasProtectedEstates, {Ref: ProtectedEstates}, {Ref: AWS::NoValue}]}
       Layers: {Fn::If: [HasGitLayerArn, [{Ref: GitLayerArn}], {Ref: AWS::NoValue}]}
 
@@ -3276,6 +3277,7 @@ Resources:
           PLUMB__STORE__S3__REGION: {Ref: AWS::Region}
           PLUMB__STORE__S3__BUCKET_OWNER: {Ref: AWS::AccountId}
           PLUMB__PLANS__HMAC_KEY: {Fn::GetAtt: [PlanKey, Arn]}
+          PLUMB_WORKER_TIMEOUT_SECONDS: {Ref: WorkerTimeoutSeconds}
           PLUMB_PROTECTED_ESTATES: {Fn::If: [HasProtectedEstates, {Ref: ProtectedEstates}, {Ref: AWS::NoValue}]}
           PLUMB_PROTECTED_PLAN_KEY: {Fn::If: [HasProtectedEstates, {Fn::GetAtt: [ProtectedPlanKey, Arn]}, {Ref: AWS::NoValue}]}
           PLUMB_LONG_RUNNER_COMPUTE_TYPE: {Ref: LongRunnerComputeType}

@@ -64,12 +64,21 @@ pub(super) struct Task {
     #[serde(default)]
     pub(super) result_path: Placement,
     pub(super) output_path: Option<Path>,
+    #[serde(default = "worker_timeout_seconds")]
     pub(super) timeout_seconds: u32,
+    /// Selects a stack's parameter, which `plumb serve` does not have.
+    #[serde(rename = "TimeoutSecondsPath")]
+    _timeout_seconds_path: Option<Path>,
     #[serde(default)]
     pub(super) retry: Vec<Retrier>,
     #[serde(default)]
     pub(super) catch: Vec<Catcher>,
     pub(super) next: String,
+}
+
+/// A minute more than the 15 that a worker has in `plumb serve`.
+fn worker_timeout_seconds() -> u32 {
+    16 * 60
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]

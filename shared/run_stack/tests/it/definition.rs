@@ -175,12 +175,51 @@ fn every_task_says_what_happens_when_it_fails_and_how_long_it_may_take() {
         if state["Type"] != "Task" && state["Type"] != "Map" {
             continue;
         }
-        assert!(state["TimeoutSeconds"].is_u64() || state["Type"] == "Map", "{name}");
+        let is_fixed = state["TimeoutSeconds"].is_u64();
+        let is_selected = state["TimeoutSecondsPath"].is_string();
+        assert!(is_fixed != is_selected || state["Type"] == "Map", "{name}");
         let catches = state["Catch"].as_array().unwrap_or_else(|| panic!("{name}"));
         let last = catches.last().unwrap();
         assert_eq!(last["ErrorEquals"], json!(["States.ALL"]), "{name}");
         assert!(state["Retry"].is_array(), "{name}");
     }
+}
+
+/// A path that selects nothing ends an execution without a report. No emulator evaluates this one.
+#[test]
+fn every_way_to_a_worker_has_its_timeout_from_a_trusted_response() {
+    const SOURCES: [&str; 4] = ["BeginJob", "Fetch", "Planned", "Render"];
+    let states = states_of_both_sets();
+    let mut waiting: Vec<&String> =
+        states.keys().filter(|name| states[*name]["TimeoutSecondsPath"].is_string()).collect();
+    assert!(!waiting.is_empty());
+    let mut seen = BTreeSet::new();
+    while let Some(target) = waiting.pop() {
+        assert_ne!(target, "Begin", "an execution's input has no timeout");
+        for (name, state) in &states {
+            for catcher in state["Catch"].as_array().into_iter().flatten() {
+                if catcher["Next"] == **target {
+                    assert!(keeps_input(catcher), "{name} catches, and goes to {target}");
+                    waiting.extend(seen.insert(name).then_some(name));
+                }
+            }
+            let mut rules = state["Choices"].as_array().into_iter().flatten();
+            let leads_there = state["Next"] == **target
+                || state["Default"] == **target
+                || rules.any(|rule| rule["Next"] == **target);
+            if !leads_there || SOURCES.contains(&name.as_str()) {
+                continue;
+            }
+            let has_result = state["Type"] == "Task" || state["Type"] == "Pass";
+            assert!(!has_result || keeps_input(state), "{name} goes to {target}");
+            assert!(state.get("OutputPath").is_none(), "{name} goes to {target}");
+            waiting.extend(seen.insert(name).then_some(name));
+        }
+    }
+}
+
+fn keeps_input(state_or_catcher: &Value) -> bool {
+    state_or_catcher.get("ResultPath").is_some_and(|path| path != "$")
 }
 
 #[test]

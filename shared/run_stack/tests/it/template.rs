@@ -248,25 +248,26 @@ fn every_request_has_a_route_and_all_but_webhooks_are_authorised() {
     assert_eq!(routes, needed_routes);
 }
 
-/// A state that timed out first would invoke its worker again while that still runs.
 #[test]
-fn a_state_waits_for_longer_than_its_worker_can_run() {
+fn the_timeouts_of_the_workers_and_of_their_states_follow_one_parameter() {
     let template = template();
-    let longest = template["Parameters"]["WorkerTimeoutSeconds"]["MaxValue"].as_u64().unwrap();
+    let properties = |name: &str| &template["Resources"][format!("{name}Function")]["Properties"];
+    let variable =
+        |name: &str| &properties(name)["Environment"]["Variables"]["PLUMB_WORKER_TIMEOUT_SECONDS"];
+    // Their responses have `worker_timeout`.
+    for name in ["Fetch", "Report"] {
+        assert_eq!(*variable(name), serde_json::json!({"Ref": "WorkerTimeoutSeconds"}), "{name}");
+    }
     let definition = include_str!("../../../../functions/run.asl.json");
     let definition: Value = serde_json::from_str(definition).unwrap();
     for worker in workers().flat_map(|name| [name.to_owned(), format!("Protected{name}")]) {
-        let function = &template["Resources"][format!("{worker}Function")]["Properties"];
-        assert_eq!(texts(&function["Timeout"]), ["WorkerTimeoutSeconds"]);
-        let variables = &function["Environment"]["Variables"];
-        assert_eq!(variables["PLUMB_WORKER_TIMEOUT_SECONDS"], function["Timeout"]);
-
-        let states = definition["States"].as_object().unwrap().values();
-        let shortest = states
-            .filter(|state| state["Parameters"]["FunctionName"] == format!("${{{worker}Function}}"))
-            .map(|state| state["TimeoutSeconds"].as_u64().unwrap())
-            .min();
-        assert!(shortest.unwrap() > longest, "{worker}");
+        assert_eq!(texts(&properties(&worker)["Timeout"]), ["WorkerTimeoutSeconds"]);
+        assert_eq!(*variable(&worker), properties(&worker)["Timeout"]);
+        for (name, state) in definition["States"].as_object().unwrap() {
+            if state["Parameters"]["FunctionName"] == format!("${{{worker}Function}}") {
+                assert_eq!(state["TimeoutSecondsPath"], "$.worker_timeout", "{name}");
+            }
+        }
     }
 }
 

@@ -39,9 +39,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Holds the stack's `WorkerTimeoutSeconds`.
-const TIMEOUT_VARIABLE: &str = "PLUMB_WORKER_TIMEOUT_SECONDS";
-/// The length of an invocation in `plumb serve`, which has no such variable.
+/// The length of an invocation in `plumb serve`, which has no `WorkerTimeoutSeconds`.
 const DEFAULT_TIMEOUT_SECONDS: u16 = 15 * 60;
 const SECRET_KEY: &str = "AWS_SECRET_ACCESS_KEY";
 const SESSION_TOKEN: &str = "AWS_SESSION_TOKEN";
@@ -120,8 +118,7 @@ impl Session<'_> {
     ) -> Result<Arc<AssumedRole>, RoleError> {
         let process = function.store_environment.clone();
         let clock = function.clock.clone();
-        let timeout = function.variables.get(TIMEOUT_VARIABLE).and_then(|text| text.parse().ok());
-        let timeout = timeout.unwrap_or(DEFAULT_TIMEOUT_SECONDS);
+        let timeout = function.worker_timeout_seconds().unwrap_or(DEFAULT_TIMEOUT_SECONDS);
         let assumed =
             AssumedRole::assume(process, clock, role, self.name(), &self.tags(), timeout).await?;
         Ok(Arc::new(assumed))

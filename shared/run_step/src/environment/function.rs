@@ -48,6 +48,8 @@ use std::time::Duration;
 pub const API_VARIABLE: &str = "PLUMB_API";
 /// Sets how many instances are processed at once.
 pub const PARALLELISM_VARIABLE: &str = "PLUMB_PARALLELISM";
+/// Holds the stack's `WorkerTimeoutSeconds`.
+const TIMEOUT_VARIABLE: &str = "PLUMB_WORKER_TIMEOUT_SECONDS";
 /// The end of every error about invalid settings.
 pub const RESTORE_SETTINGS: &str =
     "to bring back the last valid version, run `plumb settings restore`";
@@ -393,6 +395,11 @@ impl FunctionEnvironment {
             stores.artifacts = Arc::new(MarkedArtifacts::for_trial(stores.artifacts));
         }
         Ok(stores)
+    }
+
+    /// The stack's `WorkerTimeoutSeconds`. `None` for `plumb serve`.
+    pub fn worker_timeout_seconds(&self) -> Option<u16> {
+        self.variables.get(TIMEOUT_VARIABLE)?.parse().ok()
     }
 
     /// The estates that run on the stack's protected workers.

@@ -29,6 +29,19 @@ async fn only_the_response_for_a_protected_estate_selects_the_protected_workers(
 }
 
 #[tokio::test]
+async fn a_state_waits_for_a_minute_longer_than_its_worker_can_run() {
+    let mut scene = scene(DEPLOYMENT);
+    let run = scene.begin("r1", Mode::Deploy).await;
+    for (parameter, timeout) in [("900", 960), ("1800", 1860)] {
+        let variables = &mut scene.environment.variables;
+        variables.insert("PLUMB_WORKER_TIMEOUT_SECONDS".to_owned(), parameter.to_owned());
+        let answer = Answer::Success { run: run.clone() };
+        let response = json!(WithWorkers::for_run(answer, &run, &scene.environment));
+        assert_eq!(response["worker_timeout"], timeout);
+    }
+}
+
+#[tokio::test]
 async fn a_protected_run_leaves_no_artifact_that_standard_workers_can_read() {
     let mut scene = scene(DEPLOYMENT);
     let run = scene.begin("r1", Mode::Deploy).await;
