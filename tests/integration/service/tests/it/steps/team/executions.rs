@@ -228,14 +228,14 @@ impl Service {
             Stage::PlanEarly => {
                 let invocation = PlanInvocation { run: run.clone(), early: true };
                 let runner = self.runner();
-                let environment = self.environment_of(Role::Plan);
+                let environment = Role::Plan.restrict_for_run(&self.scene.environment, &run);
                 let plan = plan_early_or_finally(&environment, invocation, &runner);
                 Stage::Planned(json!(self.attempt("early plan", &name, async |_| plan.await)?))
             }
             Stage::Preview => {
                 let invocation = Invocation { run: run.clone() };
                 let runner = self.runner();
-                let environment = self.environment_of(Role::Preview);
+                let environment = Role::Preview.restrict_for_run(&self.scene.environment, &run);
                 let preview = run_worker::preview::preview_on(&environment, invocation, &runner);
                 Stage::Render(json!(self.attempt("preview", &name, async |_| preview.await)?))
             }
@@ -254,13 +254,14 @@ impl Service {
     }
 
     fn answer_of(&self, run: &RunReference, stage: &Stage) -> Result<Answer, Failure> {
-        let environment = &self.environment_of(match stage {
+        let role = match stage {
             Stage::Fetch => Role::Fetch,
             Stage::Plan => Role::Plan,
             Stage::Validate => Role::Validate,
             Stage::Apply => Role::Apply,
             _ => Role::Report,
-        });
+        };
+        let environment = &role.restrict_for_run(&self.scene.environment, run);
         let runner = self.runner();
         let name = run.run.as_str();
         let invocation = Invocation { run: run.clone() };
