@@ -14,6 +14,7 @@ use base64::engine::general_purpose::STANDARD;
 use hex::FromHex;
 use modules::bundle::Bounds;
 use records::{Key, PutMode};
+use run_control::size_limits::SizeLimits;
 use run_model::artifact::{ArtifactReference, digest};
 use run_model::deployment::Action;
 use run_model::reference::EstateReference;
@@ -58,7 +59,10 @@ fn max_upload_bytes() -> u64 {
 /// # Errors
 /// If it is too large.
 pub fn check_upload_size(bytes: u64) -> Result<u32, ApiError> {
-    let limit = max_upload_bytes();
+    check_size(bytes, max_upload_bytes())
+}
+
+fn check_size(bytes: u64, limit: u64) -> Result<u32, ApiError> {
     match u32::try_from(bytes) {
         Ok(size) if bytes <= limit => Ok(size),
         _ => Err(ApiError::UploadTooLarge { bytes, limit }),
@@ -87,7 +91,9 @@ pub fn max_body_bytes(api: &Api<'_>, request: &ApiRequest) -> u64 {
 pub(super) async fn start(api: &Api<'_>, request: &ApiRequest) -> Result<ApiResponse, ApiError> {
     let body: StartUpload = request.parsed()?;
     let folder = Folder::of_caller(api, request, &named(&body.estate)?)?;
-    let size = check_upload_size(body.size)?;
+    // In a stack, `api` has little memory exactly if `fetch` has.
+    let limit = SizeLimits::for_function(&api.environment).checkout().bytes;
+    let size = check_size(body.size, limit)?;
     let sha256 = parse_digest("sha256", &body.sha256)?;
     let key = folder.key(&hex::encode(sha256))?;
     let signed = api.environment.presign_artifact(&key, size, &sha256).await?;

@@ -1,6 +1,7 @@
 //! Asks the Git host how a branch has moved, and adds that to its log.
 
 use crate::lease::Leased;
+use crate::size_limits::SizeLimits;
 use engine_model::environment::identifiers::hexadecimal;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_model::branch_log::{BranchLog, LoggedCommit, Move};
@@ -48,13 +49,14 @@ pub(crate) struct Examiner<'a> {
     pub(crate) states: &'a RunStates,
     pub(crate) repository: &'a dyn Repository,
     pub(crate) branch: &'a Branch,
+    pub(crate) limits: SizeLimits,
 }
 
 impl Examiner<'_> {
     /// Brings the log up to the head of the branch. If the host has no such branch, a commit that
     /// was `pushed` to it is taken for the head.
     pub(crate) async fn update(&self, pushed: Option<&str>) -> Result<BranchLog, StepError> {
-        let Examiner { states, repository, branch } = *self;
+        let Examiner { states, repository, branch, .. } = *self;
         for _ in 0..ATTEMPTS {
             // In the other order, the log could be newer than the head, as if after a force push.
             let stored = states.stored_log(branch).await?;
@@ -248,7 +250,8 @@ impl Examiner<'_> {
 
     /// The text of a commit's `plumb.toml`, which is empty if it has none.
     async fn settings(&self, commit: &str) -> Result<Option<String>, StepError> {
-        let file = read_file(self.repository, commit, project_settings::FILE).await;
+        let file =
+            read_file(self.repository, commit, project_settings::FILE, self.limits.archive()).await;
         Ok(unless_impossible(file)?
             .and_then(|content| String::from_utf8(content.unwrap_or_default().into()).ok()))
     }

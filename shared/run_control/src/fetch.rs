@@ -29,6 +29,7 @@ pub mod tool_installation;
 
 use crate::revisions;
 use crate::shared_refs::SharedRefs;
+use crate::size_limits::SizeLimits;
 use crate::{origin, usage};
 use checkout::{Checkout, Oversized};
 use dependencies::Turn;
@@ -36,7 +37,7 @@ use engine_model::plan::options::Variables;
 use engine_model::source::{self, Source};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use module_installation::ModuleNetwork;
-use modules::bundle::{ArchiveLayout, Bounds, BundleFiles, Gap};
+use modules::bundle::{ArchiveLayout, BundleFiles, Gap};
 use pinned_sources::PinnedSources;
 use run_model::changed_paths::ChangedPaths;
 use run_model::codes::UNTOUCHED;
@@ -87,8 +88,9 @@ async fn work(
     let (repository, commit) = match step.state.request.source.clone() {
         RunSource::Bundle(reference) => {
             let archive = artifact::get(&*step.stores.artifacts, &reference).await?;
-            let files =
-                BundleFiles::from_archive(&*archive, ArchiveLayout::Plain, Bounds::default())?;
+            let bounds = SizeLimits::for_function(step.environment).checkout();
+            let files = BundleFiles::from_archive(&*archive, ArchiveLayout::Plain, bounds)?;
+            drop(archive);
             let checkout = Checkout { files, ..Checkout::default() };
             return make_bundle(step, network, checkout, &PinnedSources::default(), None).await;
         }

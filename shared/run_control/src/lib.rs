@@ -27,6 +27,7 @@ pub mod selection;
 mod shared_lookup;
 mod shared_refs;
 mod signature;
+pub mod size_limits;
 pub mod sweep;
 pub mod trial;
 mod usage;

@@ -13,8 +13,6 @@ use std::sync::Arc;
 
 /// The size limit of [`read_file`], in bytes.
 const MAX_FILE_BYTES: u64 = 4 << 20;
-/// The size limit of a host's archive, in bytes. It is held in memory.
-const MAX_ARCHIVE_BYTES: u64 = 512 << 20;
 
 /// The repositories of a deployment.
 #[async_trait]
@@ -219,11 +217,13 @@ pub async fn proposed_files(
     }
 }
 
-/// One small file of a commit, with links followed. `None` only if the commit surely lacks it.
+/// One small file of a commit, with links followed. `None` only if the commit surely lacks it. This may
+/// download the commit's archive, of at most `archive_limit` bytes.
 pub async fn read_file(
     repository: &dyn Repository,
     sha: &str,
     path: &str,
+    archive_limit: u64,
 ) -> Result<Option<Bytes>, HostError> {
     if let Some(content) =
         unless_absent(repository.file(sha, path, MAX_FILE_BYTES).await)?.flatten()
@@ -236,7 +236,7 @@ pub async fn read_file(
         kind: HostErrorKind::Permanent,
     };
     let damaged = |error: BundleError| unreadable(&error.to_string());
-    let archive = repository.archive(sha, MAX_ARCHIVE_BYTES).await?;
+    let archive = repository.archive(sha, archive_limit).await?;
     let outline = CommitFiles::outline(&archive, sha, |path| path.ends_with(".gitattributes"))
         .map_err(damaged)?;
     let may_exist = outline.contains(path) || outline.export_rules().is_some();

@@ -6,10 +6,11 @@
 
 use super::submodules::{self, CommitTree, Origin};
 use super::{definition_files, download, links, selection};
+use crate::size_limits::SizeLimits;
 use engine_model::source::Source;
 use language::diagnostics::Diagnostic;
 use language::files::FileKind;
-use modules::bundle::{Bounds, BundleError, BundleFiles};
+use modules::bundle::{BundleError, BundleFiles};
 use project_settings::EstateTable;
 use run_model::deployment::DeployedEstate;
 use run_model::source::Commit;
@@ -73,8 +74,9 @@ impl WholeCommit {
             submodules::download(step, hosts, source, files, &settings.submodules).await?;
         let notes =
             refused.iter().take(NAMED).map(|submodule| how_to_allow(submodule, commit)).collect();
+        let bounds = SizeLimits::for_function(step.environment).checkout();
         let is_too_large = !files.outlined_commits().is_empty()
-            || (origins.len() > 1 && files.check_size(Bounds::default()).is_err());
+            || (origins.len() > 1 && files.check_size(bounds).is_err());
         let is_partial = is_too_large || settings.partial_checkout;
         let project = Box::pin(project_text(step, &files, &origins)).await?;
         let oversized = (is_too_large && !settings.partial_checkout)
@@ -98,7 +100,8 @@ impl WholeCommit {
         let root = checkout_folder::unpack(step.environment, settings, &on_disk)?;
         let estate = find_estate(root, &step.run.estate.0)?;
         let paths = settings.paths.listed();
-        let selected = selection::select_files(&self.files, &definitions, &estate, paths);
+        let bounds = SizeLimits::for_function(step.environment).checkout();
+        let selected = selection::select_files(&self.files, &definitions, &estate, paths, bounds);
         download_stubs(step, self.files.only(&selected), &self.origins).await
     }
 }
@@ -150,7 +153,7 @@ async fn download_stubs(
     mut files: BundleFiles,
     origins: &[Origin],
 ) -> Result<BundleFiles, StepError> {
-    files.check_size(Bounds::default())?;
+    files.check_size(SizeLimits::for_function(step.environment).checkout())?;
     for sha in files.outlined_commits() {
         let Some(Origin { repository, name, .. }) = origins.iter().find(|origin| origin.sha == sha)
         else {

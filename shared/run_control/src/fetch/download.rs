@@ -1,10 +1,11 @@
 //! Downloads the files of a commit: the host's archive, and the files that the archive omits.
 
 use super::{cache, definition_files};
+use crate::size_limits::SizeLimits;
 use bytes::Bytes;
 use futures::future::join_all;
 use modules::bundle::{
-    ArchiveLayout, Bounds, BundleError, BundleFiles, CommitFiles, OUTLINE_BOUNDS, TreeEntry,
+    ArchiveLayout, BundleError, BundleFiles, CommitFiles, OUTLINE_BOUNDS, TreeEntry,
 };
 use run_model::host_error::{HostError, HostErrorKind, RepositoryError};
 use run_model::used_paths::Links;
@@ -13,8 +14,6 @@ use run_step::step::Step;
 use std::collections::BTreeMap;
 use vcs::repository::Repository;
 
-/// The size limit of the host's archive, in bytes. It is held in memory.
-const MAX_ARCHIVE_BYTES: u64 = 512 << 20;
 /// The most files that are downloaded one by one because the git host's archive omits them
 /// (`export-ignore`). Each takes one request.
 const MAX_RESTORED_FILES: usize = 200;
@@ -35,10 +34,11 @@ pub(super) async fn commit_files(
     sha: &str,
 ) -> Result<(BundleFiles, Links), StepError> {
     let download = Box::pin(complete_archive(step, repository, name, sha));
-    // The suffix names the format of the cached entry, and must change with it.
-    let cached =
-        cache::get_or_download(step, &format!("{name} checkout with links"), &[sha], download)
-            .await?;
+    // The suffix names the format of the cached entry, and must change with it. The limit decides
+    // whether the entry has stubs.
+    let limit = SizeLimits::for_function(step.environment).checkout().bytes;
+    let entry = format!("{name} checkout with links within {limit}");
+    let cached = cache::get_or_download(step, &entry, &[sha], download).await?;
     let mut parts = cached.splitn(2, |byte| *byte == b'\n');
     let (links, texts): (Links, BTreeMap<String, String>) =
         serde_json::from_slice(parts.next().unwrap_or_default())
@@ -57,10 +57,27 @@ pub(super) async fn host_archive(
     name: &str,
     sha: &str,
 ) -> Result<Bytes, StepError> {
-    let download = async {
-        Ok(repository.archive(sha, MAX_ARCHIVE_BYTES).await.map_err(RepositoryError::from)?)
-    };
+    let download = download_archive(repository, sha, SizeLimits::for_function(step.environment));
     cached_host_archive(step, name, sha, download).await
+}
+
+async fn download_archive(
+    repository: &dyn Repository,
+    sha: &str,
+    limits: SizeLimits,
+) -> Result<Bytes, StepError> {
+    match repository.archive(sha, limits.archive()).await {
+        Ok(archive) => Ok(archive),
+        Err(mut error) => {
+            if limits.are_reduced() && error.kind == HostErrorKind::Permanent {
+                error.problem += &format!(
+                    ". If the commit's archive exceeds {} MiB, raise the stack's FunctionMemory",
+                    limits.archive() >> 20
+                );
+            }
+            Err(RepositoryError::from(error).into())
+        }
+    }
 }
 
 async fn cached_host_archive(
@@ -81,10 +98,14 @@ async fn complete_archive(
     // Request the list of files before the archive. GitLab allows only a few archive downloads, and
     // one would be wasted if the listing failed afterwards and the step had to be retried.
     let tree = repository.tree(sha).await.map_err(RepositoryError::from)?;
-    let archive =
-        repository.archive(sha, MAX_ARCHIVE_BYTES).await.map_err(RepositoryError::from)?;
+    let limits = SizeLimits::for_function(step.environment);
+    if tree.as_ref().is_some_and(|tree| tree.len() as u64 > limits.commit_entries()) {
+        let limit = limits.commit_entries();
+        return Err(BundleError::TooLarge { limit, unit: "entries" }.into());
+    }
+    let archive = download_archive(repository, sha, limits).await?;
     let from_archive = async {
-        complete(repository, CommitFiles::from_archive(&archive, Bounds::default())?, &tree).await
+        complete(repository, CommitFiles::from_archive(&archive, limits.checkout())?, &tree).await
     };
     match from_archive.await {
         Err(StepError::Bundle(BundleError::TooLarge { .. })) => {}

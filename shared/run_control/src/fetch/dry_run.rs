@@ -127,8 +127,13 @@ impl<'a> Unpacked<'a> {
         let settings = step.run_settings(&bundle).await?;
         let estate = &settings.estate;
         if let Some(outline) = &self.outline {
-            let selected =
-                selection::select_files(outline, &self.files, &bundle, estate.paths.listed());
+            let selected = selection::select_files(
+                outline,
+                &self.files,
+                &bundle,
+                estate.paths.listed(),
+                Bounds::default(),
+            );
             outline.only(&selected).check_size(Bounds::default())?;
         }
         let (source, loaded, mut diagnostics) =

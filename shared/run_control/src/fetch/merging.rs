@@ -12,6 +12,7 @@ use super::changes::{History, unless_permanent_failure};
 use super::{cache, download, three_way};
 use crate::examining::Examiner;
 use crate::notify::review_rules;
+use crate::size_limits::SizeLimits;
 use modules::bundle::BundleFiles;
 use run_model::board::{Concern, View};
 use run_model::origin::Origin;
@@ -151,7 +152,8 @@ async fn review_would_cover_more(history: &History<'_>, base: &str) -> Result<bo
         return Ok(false);
     }
     // The board has yet to hear of the last pushes.
-    let examiner = Examiner { states, repository: history.repository, branch };
+    let limits = SizeLimits::for_function(history.step.environment);
+    let examiner = Examiner { states, repository: history.repository, branch, limits };
     let log = Box::pin(examiner.update(None)).await?;
     let record = states.estate_record(estate).await?;
     let follower = follower(&history.deployment, estate);

@@ -7,7 +7,8 @@ use language::module::{
 };
 use language::source::Sources;
 
-use modules::bundle::{Bounds, BundleFile, BundleFiles, folder_files};
+use crate::size_limits::SizeLimits;
+use modules::bundle::{BundleFile, BundleFiles, folder_files};
 use modules::{
     GITHUB, GitLogin, GitProgram, PackageCache, PackageSources, Reach, ReadyClients,
     S3ModuleObjects,
@@ -105,7 +106,7 @@ async fn package_sources(
         git: GitProgram::find(variables.into_iter().collect(), false)
             .map(|git| git.with_logins(logins)),
         reach: network.reach,
-        bounds: Bounds::default(),
+        bounds: SizeLimits::for_function(environment).checkout(),
     })
 }
 
@@ -141,8 +142,9 @@ pub(super) async fn add(
         return Ok(InstallDiagnostics { diagnostics, sources });
     }
     let folder = bundle.directory.strip_prefix(&bundle.root).unwrap_or(Path::new("")).join(FOLDER);
+    let bounds = SizeLimits::for_function(step.environment).checkout();
     let mut installed_files = match bundle.root.join(&folder) {
-        fetched if fetched.is_dir() => folder_files(&fetched, Bounds::default())?,
+        fetched if fetched.is_dir() => folder_files(&fetched, bounds)?,
         // Nothing was installed if all calls are local or in invalid files. The caller reports
         // such files when it loads the archive.
         _ => Vec::new(),

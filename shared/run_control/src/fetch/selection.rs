@@ -62,6 +62,7 @@ pub(super) fn select_files<'f>(
     definitions: &'f BundleFiles,
     estate: &OpenBundle,
     paths: &[String],
+    bounds: Bounds,
 ) -> BTreeSet<&'f str> {
     let listed = paths
         .iter()
@@ -78,7 +79,6 @@ pub(super) fn select_files<'f>(
     let size = |part: &BTreeMap<&str, &BundleFile>| {
         part.values().map(|file| file.size()).fold(0, u64::saturating_add)
     };
-    let bounds = Bounds::default();
     let max_files = bounds.entries / 4 * QUARTERS_FOR_NAMED;
     let max_bytes = bounds.bytes / 4 * QUARTERS_FOR_NAMED;
     let parts = named(definitions, estate);

@@ -1,6 +1,7 @@
 //! Downloads those of a commit's git submodules whose repositories `deployment.toml` allows.
 
 use super::download;
+use crate::size_limits::SizeLimits;
 use modules::bundle::{BundleError, BundleFiles, Mount};
 use run_model::deployment::Deployment;
 use run_model::host_error::{HostError, HostErrorKind, RepositoryError};
@@ -14,8 +15,6 @@ use vcs::submodules::{self, SubmoduleSource};
 
 /// The most submodules of one commit, at all depths. Each takes at least two requests.
 const MAX_SUBMODULES: usize = 100;
-/// The most bytes of content that are held in memory for a commit and its submodules.
-const MAX_CONTENT_BYTES: u64 = 768 << 20;
 
 /// A commit of the estate's repository or of a submodule.
 pub(super) struct Origin {
@@ -44,6 +43,7 @@ pub(super) async fn download(
     allowed: &[String],
 ) -> Result<CommitTree, StepError> {
     let root = Origin { repository, name: commit.repository.clone(), sha: commit.sha.clone() };
+    let limit = SizeLimits::for_function(step.environment).with_submodules();
     let mut bytes = content_size(&files);
     // These lists are filled breadth first, so a submodule always comes after the repository that
     // contains it. The final loop relies on that to insert the innermost submodules first.
@@ -75,10 +75,8 @@ pub(super) async fn download(
                     .await
                     .map_err(|error| with_submodule_hint(error, &mount))?;
                 bytes += content_size(&files);
-                if bytes > MAX_CONTENT_BYTES {
-                    return Err(
-                        BundleError::TooLarge { limit: MAX_CONTENT_BYTES, unit: "bytes" }.into()
-                    );
+                if bytes > limit {
+                    return Err(BundleError::TooLarge { limit, unit: "bytes" }.into());
                 }
                 origins.push(Origin { repository, name: name.into(), sha: mount.commit.clone() });
                 commits.push(files);

@@ -3,6 +3,7 @@
 use super::PARALLELISM;
 use super::client::{BoardClient, OrderError};
 use crate::examining::Examiner;
+use crate::size_limits::SizeLimits;
 use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_model::board::{Board, Concern, Head, Movement, News, PushNews};
@@ -32,7 +33,8 @@ impl BoardClient<'_> {
         branch: &Branch,
         pushed: Option<&str>,
     ) -> Result<(Board, BranchLog), StepError> {
-        let examiner = Examiner { states: self.states, repository, branch };
+        let limits = SizeLimits::for_function(self.environment);
+        let examiner = Examiner { states: self.states, repository, branch, limits };
         let mut log = Box::pin(examiner.update(pushed)).await?;
         if let Some(head) = board.head(&branch.on_board())
             && log.since(&head.commit).is_none()

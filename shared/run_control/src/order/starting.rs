@@ -12,6 +12,7 @@ use super::{PARALLELISM, ReconcileRequest};
 use crate::effects;
 use crate::examining::Examiner;
 use crate::notify::{can_write, expect_estates, pass_unaffected, record_expected, store_reply};
+use crate::size_limits::SizeLimits;
 use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_model::author::Author;
@@ -305,7 +306,8 @@ impl Starter<'_> {
         let missed = self.record_push(&request).await?;
         let mut moves = None;
         if request.mode == Mode::Deploy {
-            match Box::pin(self.examine(repositories, &request)).await {
+            let limits = SizeLimits::for_function(client.environment);
+            match Box::pin(self.examine(repositories, &request, limits)).await {
                 Err(error) if error.is_retryable() => return Err(error),
                 Err(error) => tracing::warn!(%error, "cannot examine the push"),
                 Ok(examined) => moves = examined,
@@ -386,10 +388,11 @@ impl Starter<'_> {
         &self,
         repositories: &dyn Repositories,
         RunsRequest { commit, before, .. }: &RunsRequest,
+        limits: SizeLimits,
     ) -> Result<Option<Vec<Move>>, StepError> {
         let repository = &*repositories.open(&commit.repository).await?;
-        let examiner =
-            Examiner { states: self.states, repository, branch: &Branch::from_commit(commit) };
+        let branch = &Branch::from_commit(commit);
+        let examiner = Examiner { states: self.states, repository, branch, limits };
         let log = examiner.update(Some(&commit.sha)).await?;
         Ok(before.as_ref().and_then(|before| log.between(before, &commit.sha)).map(<[_]>::to_vec))
     }

@@ -7,7 +7,7 @@ use http::header::{CONTENT_TYPE, LOCATION, USER_AGENT};
 use http::{HeaderName, HeaderValue, Method, Request, Response, StatusCode};
 use modules::rate_limit::is_rate_limited;
 use project_settings::secrets::Secret;
-use providers::https::Https;
+use providers::https::{Https, HttpsError};
 use run_model::host_error::HostError;
 use run_model::host_error::HostErrorKind::{self, Absent, Forbidden, Permanent, Transient};
 use serde::de::DeserializeOwned;
@@ -170,7 +170,9 @@ impl Api {
             .map_err(|error| self.failed(format!("is not a valid API URL: {error}"), Permanent))?;
         self.https.send(request, limit).await.map_err(|error| {
             let kind = if error.is_retryable() { Transient } else { Permanent };
-            self.failed(format!("did not respond: {error}"), kind)
+            let is_too_large = matches!(error, HttpsError::TooLarge(..));
+            let problem = if is_too_large { "sent too much" } else { "did not respond" };
+            self.failed(format!("{problem}: {error}"), kind)
         })
     }
 

@@ -98,7 +98,11 @@ impl FakeHost {
 
 #[async_trait]
 impl Https for FakeHost {
-    async fn send(&self, request: Request<Bytes>, _: u64) -> Result<Response<Bytes>, HttpsError> {
+    async fn send(
+        &self,
+        request: Request<Bytes>,
+        limit: u64,
+    ) -> Result<Response<Bytes>, HttpsError> {
         let line = format!("{} {}", request.method(), request.uri());
         let hook = self.0.lock().unwrap().hook.take_if(|(text, _)| line.contains(&*text));
         if let Some((_, hook)) = hook {
@@ -110,6 +114,10 @@ impl Https for FakeHost {
             return Ok(state.once.remove(at).1);
         }
         if let Some((_, page)) = state.pages.iter().find(|(end, _)| line.ends_with(*end)) {
+            if page.body().len() as u64 > limit {
+                let host = request.uri().host().unwrap_or_default();
+                return Err(HttpsError::TooLarge(host.to_owned(), limit));
+            }
             return Ok(page.clone());
         }
         let body: Value = serde_json::from_slice(request.body()).unwrap_or_default();

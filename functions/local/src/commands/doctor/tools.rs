@@ -96,7 +96,9 @@ impl ToolCheck<'_> {
             );
             return Ok(None);
         } else {
-            archive = Some(tool_installation::download_verified(network, tool, location).await?);
+            let limit = tools::MAX_ARCHIVE_BYTES;
+            archive =
+                Some(tool_installation::download_verified(network, tool, location, limit).await?);
             state = "can be downloaded, and matches its sha256";
         }
         let programs = match archive {

@@ -65,6 +65,18 @@ async fn what_may_not_be_uploaded_begins_nothing() {
 }
 
 #[tokio::test]
+async fn a_stack_with_little_memory_accepts_a_smaller_upload() {
+    let mut scene = scene().await;
+    let variables = &mut scene.environment.variables;
+    variables.insert("AWS_LAMBDA_FUNCTION_MEMORY_SIZE".to_owned(), "512".to_owned());
+    for (size, status) in [(64_u64 << 20, 200), ((64 << 20) + 1, 413)] {
+        let request = json!({"estate": "network", "sha256": digest(b"a"), "size": size});
+        let answer = scene.post("ci", "/uploads", request).await;
+        assert_eq!(answer.status, status, "{}", answer.body);
+    }
+}
+
+#[tokio::test]
 async fn an_upload_is_refused_before_it_is_sent() {
     let scene = scene().await;
     let sha256 = digest(b"a");

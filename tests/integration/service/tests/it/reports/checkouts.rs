@@ -86,6 +86,33 @@ async fn a_commit_within_the_limits_is_kept_whole() {
     assert_eq!(markers(&files), ["theme"], "only the submodule is missing");
 }
 
+async fn rig_with_memory(megabytes: u32) -> Rig {
+    let mut rig = rig(GITHUB).await;
+    let variables = &mut rig.scene.environment.variables;
+    variables.insert("AWS_LAMBDA_FUNCTION_MEMORY_SIZE".to_owned(), megabytes.to_string());
+    rig
+}
+
+#[tokio::test]
+async fn a_function_with_little_memory_refuses_an_archive_that_it_cannot_hold() {
+    let rig = rig_with_memory(512).await;
+    let archive = vec![0; (128 << 20) + 1];
+    rig.host.page(&format!("tarball/{}", sha('a')), Response::new(archive.into()));
+    let refusal = rig.fetched().await.unwrap_err();
+    assert!(refusal.contains("exceeds 128 MiB, raise the stack's FunctionMemory"), "{refusal}");
+}
+
+#[tokio::test]
+async fn a_function_with_little_memory_unpacks_only_a_part_of_a_smaller_commit() {
+    let rig = rig_with_memory(512).await;
+    let video = "x".repeat(3 << 20);
+    rig.archive('a', &[FILES, &[("web/video", &video)]].concat());
+    let links: Vec<_> = (0..22).map(|number| format!("web/copy{number}")).collect();
+    rig.tree_of('a', &links.iter().map(|link| (&**link, "120000", "11")).collect::<Vec<_>>());
+    rig.link("11", "video");
+    assert_eq!(markers(&rig.fetched().await.unwrap()), ["web"]);
+}
+
 #[tokio::test]
 async fn an_estate_gets_only_its_part_of_a_large_commit() {
     let rig = rig(GITHUB).await;

@@ -132,9 +132,15 @@ async fn a_file_comes_from_the_archive_only_if_the_host_does_not_serve_it() {
             rig.host.once("plumb.toml", Response::new(body.into()));
         }
         for text in ["own\n", "archived", "archived"] {
-            assert_eq!(read_file(&*host, &commit, "plumb.toml").await.unwrap().unwrap(), text);
+            assert_eq!(
+                read_file(&*host, &commit, "plumb.toml", u64::MAX).await.unwrap().unwrap(),
+                text
+            );
         }
-        assert_eq!(read_file(&*host, &commit, "new").await.unwrap(), None);
-        assert!(read_file(&*host, &commit, "old").await.is_err(), "only the archive lacks it");
+        assert_eq!(read_file(&*host, &commit, "new", u64::MAX).await.unwrap(), None);
+        assert!(
+            read_file(&*host, &commit, "old", u64::MAX).await.is_err(),
+            "only the archive lacks it"
+        );
     }
 }

@@ -160,9 +160,9 @@ async fn serves_files(server: &impl Server) {
     for path in ["guarded/main.tf", "app/0.js"] {
         let entry = tree.iter().find(|entry| entry.path == path).unwrap();
         assert_eq!(host.blob(&entry.id, LIMIT).await.unwrap(), files[path]);
-        assert_eq!(read_file(&*host, &sha, path).await.unwrap().unwrap(), files[path]);
+        assert_eq!(read_file(&*host, &sha, path, u64::MAX).await.unwrap().unwrap(), files[path]);
     }
-    assert_eq!(read_file(&*host, &sha, "absent").await.unwrap(), None);
+    assert_eq!(read_file(&*host, &sha, "absent", u64::MAX).await.unwrap(), None);
     let described = host.describe(&sha).await.unwrap();
     assert!(described.message.starts_with("Edit"), "{described:?}");
     assert_eq!(described.author, address("ada"));
