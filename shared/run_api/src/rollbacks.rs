@@ -254,7 +254,7 @@ impl Rollbacks<'_> {
                         Some(value) => format!("The release of {name}, back to {value}"),
                         None => format!("The release of {name}, back to no released value"),
                     }));
-                    if board.has_forgotten_values(name, commit) {
+                    if after.board().has_forgotten_values(name, &trial(name)) {
                         undoes.push(FORGOTTEN_VALUES.to_owned());
                     }
                     // An open run of the commit may be a release that is to be undone.

@@ -29,6 +29,8 @@ pub enum HoldReason {
     UnfinishedRollback {
         to: String,
     },
+    /// A rollback has not begun, and the plan keeps what it was to undo.
+    DropsRollback,
     /// The estate was destroyed on request.
     Destroyed,
     /// A rollback restores the values from before a release.
@@ -217,6 +219,10 @@ impl fmt::Display for HoldReason {
             HoldReason::Refused { push } => write!(
                 f,
                 "This plan includes {push}, whose run was declined or cancelled, or was stopped."
+            ),
+            HoldReason::DropsRollback => f.write_str(
+                "A rollback was requested and has not been applied. This plan takes its place, and \
+                 may keep what it was to undo.",
             ),
             HoldReason::UndoesRelease => {
                 f.write_str("A rollback restores the values from before a release.")

@@ -78,6 +78,13 @@ fn exit(reasons: &HoldReasons, estate: HeldEstate<'_>) -> String {
                  release NAME=VALUE {name}`."
             );
         }
+        if let Some(earlier) = reasons.iter().find_map(failed_estate) {
+            return format!(
+                "To end the hold, approve a run of {branch} once {} is fixed. If none waits then, \
+                 run {submit}.",
+                earlier.0
+            );
+        }
         return format!("To end the hold, approve a run of {branch}. To start one, run {submit}.");
     };
     if estate.has_webhooks {
@@ -90,6 +97,15 @@ fn exit(reasons: &HoldReasons, estate: HeldEstate<'_>) -> String {
             "To end the hold, revert {unwanted} on {branch}, and then run {submit}. Without the \
              revert, that plans the {adjective} change again."
         )
+    }
+}
+
+fn failed_estate(reason: &HoldReason) -> Option<&EstateReference> {
+    match reason {
+        HoldReason::Earlier(EarlierProblem { estate, problem: Problem::Failed, .. }) => {
+            Some(estate)
+        }
+        _ => None,
     }
 }
 
@@ -107,7 +123,8 @@ fn unwanted_change(
     rolled_back: &[String],
 ) -> Option<(String, &'static str)> {
     let mut commits: IndexSet<&str> = rolled_back.iter().map(String::as_str).collect();
-    let mut is_rolled_back = reasons.rolled_back_to().is_some();
+    let mut is_rolled_back =
+        reasons.rolled_back_to().is_some() || reasons.contains(&HoldReason::DropsRollback);
     for reason in reasons.iter() {
         let push = match reason {
             _ if is_of_release(reason) => continue,
@@ -165,6 +182,7 @@ fn own_cause(reason: &HoldReason) -> Option<String> {
         HoldReason::UnfinishedRollback { to } => {
             format!("the rollback to {to:.7} has not finished")
         }
+        HoldReason::DropsRollback => "a rollback has not been applied".to_owned(),
         HoldReason::Destroyed => "destroyed".to_owned(),
         HoldReason::Stopped { run } => format!("run {:.8} was stopped", run.as_str()),
         HoldReason::Renamed(_) => "it may be an earlier estate under a new name".to_owned(),

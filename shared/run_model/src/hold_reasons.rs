@@ -18,7 +18,7 @@ pub fn of_estate(
 ) -> HoldReasons {
     let has_failed = view.estate(estate).is_some_and(|own| own.status == EstateStatus::NeedsRetry);
     let mut hold = setbacks(view, deployment, estate, None);
-    if has_failed && let Some(to) = view.board().rollback_target(estate) {
+    if has_failed && let Some(to) = view.board().unfinished_rollback(estate) {
         // The board takes a rollback for a change of its own, which a person may have declined.
         hold.retain(|reason| {
             !matches!(
@@ -59,6 +59,7 @@ fn worded(reason: Reason) -> Option<HoldReason> {
         Reason::UndoesRun(Kind::Destroy) => Some(HoldReason::Destroyed),
         Reason::UndoesRun(Kind::Upload) => Some(HoldReason::RunsUpload),
         Reason::UndoesRun(_) => Some(HoldReason::RunsWithVariables),
+        Reason::DropsRollback => Some(HoldReason::DropsRollback),
         Reason::UndoesRelease => Some(HoldReason::UndoesRelease),
         Reason::ReleaseAfterRollback => Some(HoldReason::ReleaseAfterRollback),
         Reason::RevertBringsChange => Some(HoldReason::RevertBringsChange),
@@ -101,7 +102,12 @@ fn setback(
         Setback::RolledBack if is_own => {
             let applied = || view.estate(estate)?.applied;
             let to = view.board().rollback_target(estate).or_else(applied);
-            return HoldReason::RolledBack { to: to.unwrap_or_default().to_owned() };
+            let to = to.unwrap_or_default().to_owned();
+            let reached = view.board().reached_push(estate);
+            return match &cause.change {
+                Change::Push(push) if push.at <= reached => HoldReason::UnfinishedRollback { to },
+                _ => HoldReason::RolledBack { to },
+            };
         }
         Setback::Declined => Problem::Declined,
         Setback::RolledBack => Problem::RolledBack,

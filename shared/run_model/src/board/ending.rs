@@ -148,8 +148,9 @@ fn succeed(board: &mut Board, index: EstateIndex, run: &Run, target: Option<Tick
         estate.pin.take_if(|pin| *pin == run.position && target == Some(estate.target_since));
     }
     // A person has approved a release, and the rollback no longer holds a push back.
+    let earlier_release = estate.contents.applied_release;
     let has_moved_on = run.is_applying()
-        && release > estate.contents.applied_release
+        && release > earlier_release
         && (estate.pin.is_none() || !estate.settings.has_webhooks);
     estate.is_after_rollback = is_rollback || (estate.is_after_rollback && !has_moved_on);
     let applied = run.position.clone();
@@ -160,7 +161,7 @@ fn succeed(board: &mut Board, index: EstateIndex, run: &Run, target: Option<Tick
         reached_release: release,
         ..Contents::default()
     };
-    note_applied_values(estate);
+    note_applied_values(estate, earlier_release);
     estate.touched = board.clock;
     estate.is_restored &= !run.is_applying();
     // Outputs that have changed since the plan began are still to be applied.

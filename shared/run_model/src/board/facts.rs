@@ -105,6 +105,9 @@ pub(super) struct Contents {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Release {
     pub(super) at: Tick,
+    /// The branch's last push at that time. The values belong to no earlier one.
+    #[serde(default, skip_serializing_if = "Tick::is_zero")]
+    pub(super) head: Tick,
     /// `None` if it is a rollback, which restores earlier values.
     pub(super) request: Option<ReleaseRequest>,
     pub(super) values: ValueChanges,
@@ -135,7 +138,8 @@ pub(super) struct Estate {
     /// Oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) releases: Vec<Release>,
-    /// The values that it last had with each push. A push without an entry has those before it.
+    /// The values that a rollback to each push restores. A push without an entry has those before
+    /// it.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) values_by_push: BTreeMap<Tick, AppliedValues>,
     /// Its values from before this push are forgotten.
@@ -362,7 +366,10 @@ impl Board {
     /// The changes that a run would bring, oldest first. Only a full run begins a release.
     pub(super) fn carried_by(&self, estate: EstateIndex, run: &Run) -> Vec<Tick> {
         let facts = &self.estates[estate];
-        let mut changes = self.carried(estate, run.position.reach);
+        // The estate's own commit brings no push, even if it is from the middle of one.
+        let is_applied = run.position == facts.contents.applied;
+        let reach = if is_applied { run.position.push } else { run.position.reach };
+        let mut changes = self.carried(estate, reach);
         if run.kind != Kind::Full {
             let begun = facts.contents.reached_release;
             changes.retain(|change| *change <= begun || !facts.follows_own_release(*change));
@@ -376,6 +383,16 @@ impl Board {
         // Such a run still writes its commit's outputs, so it undoes a push that has overtaken it.
         let newest = if run.is_in_place { contents.applied.push } else { contents.reached.reach };
         self.between(estate, run.position.push, newest).map(|push| push.at).collect()
+    }
+
+    /// The last unapplied rollback that was to undo a push which an estate has, up to this one.
+    pub(super) fn dropped_rollback(&self, estate: EstateIndex, until: Tick) -> Option<Tick> {
+        let facts = &self.estates[estate];
+        let kept = until.min(facts.contents.applied.push);
+        let is_push = |at| self.pushes(estate).binary_search_by_key(&at, |push| push.at).is_ok();
+        let marks = facts.marks.keys().take_while(|key| key.change <= kept);
+        let requests = marks.filter(|key| is_push(key.change)).filter_map(|key| key.source);
+        requests.filter(|request| facts.follows.contains_key(request)).max()
     }
 
     /// Whether an estate lacks a push up to this one, or any other change.

@@ -98,6 +98,9 @@ impl<'b> Rules<'b> {
             reasons.entry(Reason::UndoesPush).or_default().newest = push;
         }
         if run.kind == Kind::Full {
+            if let Some(request) = board.dropped_rollback(estate, run.position.push) {
+                reasons.entry(Reason::DropsRollback).or_default().newest = request;
+            }
             if let Some(rollback) = facts.unapplied_rollbacks().last() {
                 reasons.entry(Reason::UndoesRelease).or_default().newest = rollback.at;
             }

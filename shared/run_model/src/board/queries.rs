@@ -95,6 +95,11 @@ impl Board {
         if self.rolled_back(name).is_empty() { None } else { pin.commit.as_deref() }
     }
 
+    /// The commit of a rollback that an estate has yet to apply in full.
+    pub fn unfinished_rollback(&self, name: &EstateReference) -> Option<&str> {
+        self.rollback_target(name).filter(|_| self.estates[name].lacks_rollback())
+    }
+
     /// The last commits of the pushes after an estate's target that a rollback is to undo, or has.
     pub fn rolled_back(&self, name: &EstateReference) -> Vec<&str> {
         let Some((index, _, estate)) = self.estates.get_full(name) else { return Vec::new() };
@@ -201,6 +206,9 @@ impl<'b> View<'b> {
         let changes = self.board.carried(index, self.board.clock);
         if changes.first().is_some_and(|oldest| *oldest <= estate.held_until) {
             reasons.push(Reason::OpenChange);
+        }
+        if self.board.dropped_rollback(index, self.board.clock).is_some() {
+            reasons.push(Reason::DropsRollback);
         }
         if estate.is_restored {
             reasons.push(Reason::Restored);

@@ -33,9 +33,9 @@ impl Board {
         combined(estate.unapplied_releases().filter(|release| release.at <= reached))
     }
 
-    /// Whether the values that an estate had with a commit are forgotten.
-    pub fn has_forgotten_values(&self, name: &EstateReference, commit: &str) -> bool {
-        let push = self.push_of(name, commit).unwrap_or_default();
+    /// Whether the values that an estate had with the commit of an open run are forgotten.
+    pub fn has_forgotten_values(&self, name: &EstateReference, run: &RunId) -> bool {
+        let push = self.planned_push(name, run).unwrap_or_default();
         self.estates.get(name).is_some_and(|estate| push < estate.values_since)
     }
 

@@ -36,9 +36,11 @@ pub(super) fn note_release(board: &mut Board, news: &ReleaseNews) {
             continue;
         };
         supersede(board, index, Run::is_pending_full);
+        let head = board.head_position(index).push;
         let estate = &mut board.estates[index];
         estate.releases.push(Release {
             at: change,
+            head,
             request: Some(news.request.clone()),
             values: news.values.clone(),
         });
@@ -178,14 +180,32 @@ pub(super) fn withdraw_release(
     }
 }
 
-/// Remembers the values with which an estate has just applied a push.
-pub(super) fn note_applied_values(estate: &mut Estate) {
-    let Contents { applied_release, ref applied, .. } = estate.contents;
+/// Remembers the values that an estate has just applied, if they include a release after `earlier`.
+/// They belong to its commit, or to the head at the time of that release if the estate is behind.
+pub(super) fn note_applied_values(estate: &mut Estate, earlier: Tick) {
+    let Some(last) = estate.applied_releases().last().filter(|last| last.at > earlier).cloned()
+    else {
+        return;
+    };
+    if last.request.is_some() {
+        forget_taken_back(estate, &last);
+    }
+    let push = last.head.max(estate.contents.applied.push);
     let values = combined(estate.applied_releases());
-    if applied.push != Tick::default() && values != values_with(estate, applied.push).values {
-        estate
-            .values_by_push
-            .insert(applied.push, AppliedValues { release: applied_release, values });
+    if push != Tick::default() && values != values_with(estate, push).values {
+        estate.values_by_push.insert(push, AppliedValues { release: last.at, values });
+    }
+}
+
+/// Releasing an earlier value takes the later ones back, so no rollback may return to them.
+fn forget_taken_back(estate: &mut Estate, release: &Release) {
+    for (name, new) in &release.values {
+        let mut earlier = estate.releases.iter().filter(|earlier| earlier.at < release.at);
+        let same = earlier.rfind(|earlier| earlier.values.get(name) == Some(new));
+        let Some((same, value)) = same.zip(new.as_ref()) else { continue };
+        for applied in estate.values_by_push.values_mut().filter(|later| later.release > same.at) {
+            applied.values.insert(name.clone(), value.clone());
+        }
     }
 }
 
@@ -217,13 +237,21 @@ pub(super) fn restored_values(board: &Board, index: EstateIndex, to: Tick) -> Va
 }
 
 /// Makes the rollback that is named by `change` restore these values.
-pub(super) fn restore_values(estate: &mut Estate, to: Tick, values: ValueChanges, change: Tick) {
+pub(super) fn restore_values(
+    board: &mut Board,
+    index: EstateIndex,
+    to: Tick,
+    values: ValueChanges,
+    change: Tick,
+) {
+    let head = board.head_position(index).push;
+    let estate = &mut board.estates[index];
     let kept = values_with(estate, to).release;
     let releases = estate.releases.iter().map(|release| release.at);
     for release in releases.filter(|release| *release > kept).collect::<Vec<Tick>>() {
         estate.mark(release, Setback::RolledBack, Some(change), change);
     }
-    estate.releases.push(Release { at: change, request: None, values });
+    estate.releases.push(Release { at: change, head, request: None, values });
     estate.touched = change;
 }
 

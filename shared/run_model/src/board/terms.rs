@@ -173,6 +173,8 @@ pub enum Reason {
     UndoesPush,
     /// It undoes a destroy, a run with `-var` or an upload.
     UndoesRun(Kind),
+    /// It keeps a push that a rollback was to undo.
+    DropsRollback,
     /// It is a rollback that undoes a release.
     UndoesRelease,
     /// It brings a release after a rollback.

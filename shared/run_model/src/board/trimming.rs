@@ -3,6 +3,7 @@
 use super::estate_set::{EstateIndex, EstateSet};
 use super::facts::Board;
 use super::releases::trim_releases;
+use super::terms::Tick;
 use super::waits::open_changes;
 use std::collections::BTreeSet;
 
@@ -36,7 +37,10 @@ fn forget_changes(board: &mut Board) {
         branch.pushes.retain(|push| needed.contains(&push.at) || !push.concerned.is_empty());
     }
     for estate in board.estates.values_mut() {
-        estate.marks.retain(|key, _| needed.contains(&key.change));
+        let is_unapplied = |rollback: Tick| estate.follows.contains_key(&rollback);
+        estate
+            .marks
+            .retain(|key, _| needed.contains(&key.change) || key.source.is_some_and(is_unapplied));
     }
 }
 

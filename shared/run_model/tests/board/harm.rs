@@ -1,7 +1,7 @@
 //! The first half of the oracle: no apply does harm, and no status hides any.
 
 use crate::cloud::{Address, deleted};
-use crate::history::{History, Proposal, Time, Verdict, Veto, require};
+use crate::history::{History, Proposal, Time, Trouble, Verdict, Veto, require};
 use crate::layout::{Estate, reachable};
 use crate::repository::{Block, Commit, File};
 use engine_model::environment::identifiers::RunId;
@@ -125,7 +125,15 @@ impl Admitted<'_> {
                 objections.push(("a force push".into(), Remedy::Look(0)));
             }
         }
+        let matched = life.matches.last().map_or(0, |(time, _)| *time);
         for veto in &history.vetoes {
+            let is_unmet = veto.trouble == Trouble::RolledBack
+                && veto.place == estate
+                && veto.time > matched.max(life.last_joined);
+            let keeps = veto.commits.iter().any(|bad| *bad <= commit.min(life.has));
+            if kind == Kind::Full && is_unmet && keeps {
+                objections.push((format!("a rollback is dropped: {veto:?}"), Remedy::Look(0)));
+            }
             if self.is_bound_by(veto) && !veto.commits.is_disjoint(brought) {
                 objections.push((
                     format!("{:?} before: {veto:?}", veto.trouble),

@@ -49,6 +49,7 @@ fn has_cause(
     };
     match hold.reason {
         Reason::UndoesPush => has_gone_beyond(&estate),
+        Reason::DropsRollback => history.sent_back.contains(&estate),
         Reason::UndoesRun(kind) => {
             let last_match = life.matches.last().map_or(0, |(time, _)| *time);
             life.applies.iter().any(|(time, _, applied)| *applied == kind && *time > last_match)

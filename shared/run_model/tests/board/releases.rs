@@ -21,7 +21,7 @@ pub(crate) struct Release {
     time: Time,
     image: Image,
     estates: Estates,
-    /// The head at that time, for the estates that have always followed it.
+    /// The head at that time, for the estates that have webhooks.
     heads: BTreeMap<Estate, Commit>,
     /// Where and when a person has declined it, and the estates which that binds.
     declines: Vec<(Estate, Time, Estates)>,
@@ -38,6 +38,8 @@ pub(crate) struct Images {
     tested: BTreeSet<Image>,
     /// The commit with which each image was first applied.
     first_commits: BTreeMap<Image, Commit>,
+    /// The images that a rollback has taken back, each with the head when that had succeeded.
+    undone: BTreeMap<Image, Commit>,
     /// When a person last did something that may take its releases back.
     pub(crate) taken_back: Time,
     /// When a person last declined a rollback of it, which may have restored an image.
@@ -94,7 +96,7 @@ impl World {
         let is_named = |estate: &Estate| news.runs.contains_key(&layout.name(*estate));
         let estates: Estates = layout.present.iter().copied().filter(is_named).collect();
         let Some(image) = news.values.get(VARIABLE) else { return estates };
-        let following = &(&estates - &self.history.sent_back) - &layout.without_webhooks;
+        let following = &estates - &layout.without_webhooks;
         let heads = following.into_iter().map(|own| (own, self.noted_head(own.branch()))).collect();
         self.history.releases.push(Release {
             time: self.history.now,
@@ -171,7 +173,11 @@ impl History {
         let is_rollback = |time: Time| {
             self.rollbacks.iter().any(|back| back.time == time && back.estates.len() > 1)
         };
-        if requested.is_some_and(is_rollback) && self.remembered_pushes > 4 && image.is_some() {
+        let is_rollback = requested.is_some_and(is_rollback);
+        if is_rollback && self.remembered_pushes > 4 && image.is_some() {
+            let undone = self.lives[&estate].images.undone.get(&image);
+            let returns = undone.is_some_and(|head| *head <= commit);
+            require(!returns, &format!("a rollback returns to a bad image: {estate:?}"))?;
             let first = self.lives[&estate].images.first_commits.get(&image);
             let is_later = self.releases_to(estate).any(|release| {
                 let head = release.heads.get(&estate);
@@ -179,7 +185,12 @@ impl History {
             });
             require(!is_later, &format!("a rollback keeps a later release: {estate:?}"))?;
         }
+        let head = self.repository.head(estate.branch());
         let images = &mut self.life(estate).images;
+        if is_rollback {
+            images.undone.insert(images.matched, head);
+        }
+        images.undone.remove(&image);
         images.matched = image;
         images.tested.insert(image);
         images.first_commits.entry(image).or_insert(commit);

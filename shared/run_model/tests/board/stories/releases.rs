@@ -11,6 +11,11 @@ impl Story {
         self.wait();
     }
 
+    fn roll_back(&mut self, commit: Commit) {
+        self.request(&APPS, commit, Kind::Full);
+        self.finish();
+    }
+
     fn images(&self) -> [Image; 2] {
         APPS.map(|estate| self.0.history.lives[&estate].images.running)
     }
@@ -200,6 +205,56 @@ fn a_rollback_does_not_return_to_an_image_that_was_rolled_back() {
     story.request(&APPS, innocent, Kind::Full);
     story.finish();
     assert_eq!((story.images(), story.version(ProdApp)), ([Some(1); 2], 2));
+}
+
+#[test]
+fn a_rollback_to_a_revert_does_not_return_to_the_reverted_image() {
+    let mut story = Story::new(&[]);
+    story.release(&APPS, 1);
+    story.push(&readme(1));
+    story.release(&APPS, 2);
+    story.roll_back(FIRST);
+    let revert = story.push(&readme(2));
+    story.push(&new_version(2));
+    story.roll_back(revert);
+    assert_eq!((story.images(), story.version(ProdApp)), ([Some(1); 2], 1));
+}
+
+#[test]
+fn a_fix_that_is_released_after_a_rollback_can_be_rolled_back_too() {
+    let mut story = Story::new(&[]);
+    story.release(&APPS, 1);
+    story.push(&new_version(2));
+    story.roll_back(FIRST);
+    story.release(&APPS, 2);
+    story.finish();
+    story.roll_back(FIRST);
+    assert_eq!(story.images(), [Some(1); 2]);
+}
+
+#[test]
+fn a_rollback_does_not_return_to_an_image_that_an_earlier_one_has_replaced() {
+    let mut story = Story::new(&APPS);
+    story.release(&APPS, 1);
+    story.finish();
+    let bad = story.push(&readme(1));
+    story.release(&APPS, 2);
+    story.finish();
+    story.push(&new_version(2));
+    story.release(&APPS, 1);
+    story.finish();
+    story.roll_back(bad);
+    assert_eq!((story.images(), story.version(ProdApp)), ([Some(1); 2], 1));
+}
+
+#[test]
+fn a_rollback_of_pushes_that_only_a_program_sees_ends_with_such_a_push() {
+    let mut story = Story::with_programs(&[]);
+    story.push(&readme(1));
+    story.roll_back(FIRST);
+    assert_eq!(story.status(ProdApp), RolledBack);
+    story.push(&readme(2));
+    assert!(story.is_done());
 }
 
 #[test]

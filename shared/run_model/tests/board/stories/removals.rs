@@ -9,6 +9,7 @@ fn an_approved_removal_is_held_if_its_reader_leaves_the_rollback() {
     story.request(&[StagingNet, StagingDb], FIRST, Kind::Full);
     story.approve(StagingNet);
     story.push(&[set(StagingDb, Resource(1), 2)]);
+    story.approve(StagingDb);
     assert_eq!(story.status(StagingNet), Running(OnHold));
     assert!(story.value(StagingNet, Queue(2)).is_some());
 }

@@ -1,6 +1,8 @@
 //! Rollbacks, and the runs that undo a push.
 
 use super::*;
+use crate::world::Deed;
+use run_model::board::RequestedCommit;
 
 #[test]
 fn a_push_of_unknown_concern_leaves_a_waiting_rollback_alone() {
@@ -12,6 +14,31 @@ fn a_push_of_unknown_concern_leaves_a_waiting_rollback_alone() {
     assert_eq!(APPS.map(|estate| story.version(estate)), [1, 1]);
     assert_eq!(story.status(ProdApp), RolledBack);
     assert_eq!(story.commit_status(bad), CommitStatus::Red);
+}
+
+#[test]
+fn a_push_that_replaces_a_waiting_rollback_is_held() {
+    let mut story = Story::new(&[]);
+    story.push(&new_version(2));
+    story.request(&APPS, FIRST, Kind::Full);
+    story.approve(StagingApp);
+    story.push(&[set(ProdApp, Resource(1), 1)]);
+    assert_eq!(story.status(ProdApp), Running(OnHold));
+}
+
+#[test]
+fn the_readers_follow_a_rollback_to_a_commit_inside_a_push() {
+    let mut story = Story::new(&[]);
+    let first = story.0.commit(0, &[set(Shared, Output, 2)], None);
+    let second = story.0.commit(0, &[set(Shared, Output, 3)], None);
+    story.0.examine_as_one_push(second).unwrap();
+    story.wait();
+    let commit = RequestedCommit::Within { commit: hash(first), push: hash(second) };
+    let request = story.0.new_request(&[Shared], commit, Kind::Full);
+    story.0.inbox.push((News::Requested(request), Deed::Requested { commit: first, saved: None }));
+    story.finish();
+    assert_eq!(story.status(Shared), RolledBack);
+    assert_eq!(APPS.map(|estate| story.status(estate)), [UpToDate; 2]);
 }
 
 #[test]
