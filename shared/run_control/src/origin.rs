@@ -14,6 +14,7 @@ use run_step::error::StepError;
 use run_step::output::StepOutput;
 use run_step::step::Step;
 use run_store::board::BoardStore;
+use run_store::history::branch::Branch;
 use run_store::states::RunStateError;
 use vcs::repository::{RefKind, Repositories, Repository};
 
@@ -57,6 +58,14 @@ pub(crate) async fn record_hold_on_preview(
     let board = BoardStore::new(&step.states).read_or_empty().await.map_err(RunStateError::from)?;
     let deployment = step.environment.deployment().await?;
     let mut hold = hold_reasons::of_estate(&View::new(&board), &deployment, &step.run.estate);
+    // The board has yet to hear of a new estate, and will hold its first plan.
+    let branch = Branch::from_settings(&deployment, &step.run.estate);
+    if board.settings_of(&step.run.estate).is_none()
+        && branch.is_some_and(|branch| board.head(&branch.on_board()).is_some())
+        && !step.settings(&deployment)?.read_only
+    {
+        hold.extend([HoldReason::OpenChange]);
+    }
     hold.extend(of_plan);
     if hold == step.origin()?.overruled_hold {
         return Ok(());

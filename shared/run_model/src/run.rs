@@ -154,11 +154,15 @@ impl Run {
     }
 
     /// Whether the push of the run's commit has started it, directly or through other runs. A retry
-    /// counts as the run that it repeats, unless it is a rollback.
+    /// counts as the run that it repeats, unless it is a rollback. So does a release that has taken
+    /// the place of a push's run.
     pub fn follows_from_its_commit(&self) -> bool {
+        let changes = self.request.changes.as_ref();
+        let replaces_push =
+            changes.is_some_and(|own| own.release.is_some() && !own.applies.listed.is_empty());
         self.kind().plans_and_applies()
             && self.request.options.is_empty()
-            && self.request.requester().is_none()
+            && (self.request.requester().is_none() || replaces_push)
             && !self.request.is_submitted_rollback()
             && self.commit().map(Rollout::for_commit) == Some(self.request.reported_with())
     }

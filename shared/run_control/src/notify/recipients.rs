@@ -21,12 +21,16 @@ pub(super) fn reported_commit<'s>(hosts: &RepositoryHosts, state: &'s Run) -> Op
     if state.kind().is_check() || state.kind() == RunKind::AutomaticRevert {
         return None;
     }
-    // Nor does a release, and the commit's pull request keeps the record of its own apply.
-    if state.kind() == RunKind::Release && headline::subject(&state.request) == Subject::Release {
+    if is_only_release(state) {
         return None;
     }
     let commit = state.commit()?;
     can_write(&hosts.deployment, &commit.repository).then_some(commit)
+}
+
+/// Such a run says nothing about its commit, whose pull request keeps the record of its own apply.
+pub(super) fn is_only_release(state: &Run) -> bool {
+    state.kind().applies() && headline::subject(&state.request) == Subject::Release
 }
 
 /// Whether statuses and comments can be posted to the repository. False if it is configured with

@@ -386,7 +386,7 @@ fn unknown_estates_warning(estates: &[Option<EstateReference>]) -> String {
     message
         + &format!(
             "\nSuch plans need an approval until each of them has had a run, such as \
-             `{COMMAND} -estate=NAME submit -drift`, or is removed from deployment.toml.\n"
+             `{COMMAND} -estate=NAME submit -drift` or an upload, or is removed from deployment.toml.\n"
         )
 }
 

@@ -7,6 +7,7 @@ use super::{Outbox, Retry, tally_notifier};
 use crate::notify::Report;
 use crate::notify::host_update::{StatusKind, StatusUpdate};
 use crate::notify::notifier::NotifyError;
+use crate::notify::recipients::is_only_release;
 use run_model::reference::RunReference;
 use run_model::run::Run;
 use run_model::status::Status;
@@ -37,6 +38,7 @@ impl Outbox {
         state: &Run,
     ) -> Result<Option<Box<EstateUpdate>>, RunStateError> {
         if state.request.is_undeclared
+            || is_only_release(state)
             || !matches!(state.status(), Status::Requested | Status::Fetched)
         {
             return Ok(None);

@@ -1,7 +1,7 @@
 //! A merge's run that has not succeeded is retried, and approved, in its pull request.
 
 use super::git::{BROKEN, Commit, GUARDED, OPEN, Person, sha};
-use super::people::Method;
+use super::people::{Method, allowing_releases};
 use super::{APPROVER, MERGER, PLANNER, STACK, Team};
 use serde_json::json;
 
@@ -50,6 +50,18 @@ fn shown(team: &Team, number: usize) -> String {
 #[track_caller]
 fn assert_has(text: &str, part: &str) {
     assert!(text.contains(part), "{part}: {text}");
+}
+
+#[test]
+fn a_comment_approves_the_release_that_has_replaced_the_run_of_its_merge() {
+    scenario(|team| {
+        team.upload(&allowing_releases(&team.oracle.setup.settings(team.names)));
+        let number = merge(team, GUARDED, 3);
+        team.release(GUARDED);
+        team.work();
+        say(team, number, APPROVER, "plumb approve");
+        assert_eq!(team.inputs(GUARDED), [3, 2]);
+    });
 }
 
 #[test]

@@ -495,10 +495,11 @@ impl Oracle {
             let is_of_merge = is_commented(self.last_merge(&hosted, run))
                 || (self.estates[run.estate].contents.is_renamed && is_commented(run.commit));
             drop(hosted);
+            let is_release = !run.is_requested && !run.has_cause;
             let is_meant = is_valid
                 && (words.is_empty() || words.contains(&ESTATES[run.estate]))
                 && is_of_merge
-                && run.requester.is_none()
+                && (run.requester.is_none() || is_release)
                 && shown.is_some_and(|shown| shown < command.written);
             let approved = response.map(|body| body["approved"].as_array());
             match approved.map(|runs| runs.is_some_and(|runs| runs.iter().any(|id| *id == *run.id)))
@@ -636,8 +637,9 @@ impl Oracle {
             self.end_hold(run);
             self.settle_setbacks(run, false);
             // The rollback that follows a force push is at the head, and so ends its own hold.
-            let is_at_head =
-                self.rewritten.contains(&run.commit) || run.commit == self.host.lock().git.head;
+            let head = self.host.lock().git.head;
+            let is_at_head = self.rewritten.contains(&run.commit)
+                || self.host.lock().git.edits(run.estate, run.commit, head).is_empty();
             if is_rollback && run.is_requested && !is_at_head {
                 self.rolled_back(run);
             }

@@ -1,9 +1,9 @@
 //! The actions of simulated people. An action at the repository host returns a webhook event, which
 //! reaches the deployment only if the simulation delivers it.
 
-use super::Team;
 use super::git::{Commit, Person, Tree};
 use super::host::{Command, Event, Merge, PullRequest, Review, Verdict};
+use super::{PLANNER, Team};
 use engine_model::environment::clock::Clock;
 use run_api::ApiError;
 use run_model::approvers::Refusal;
@@ -183,6 +183,14 @@ impl Team {
         self.log_event(format!("{person} submits {request}: {}", json!(response)));
     }
 
+    /// Releases an image, if the settings are [`allowing_releases`].
+    pub(super) fn release(&self, estate: usize) {
+        self.clock.advance(1);
+        let estates = [self.names.for_estate(estate)];
+        let body = json!({"estates": estates, "variables": {"image": "v1"}});
+        self.post(PLANNER, "/releases", &body).unwrap().unwrap();
+    }
+
     /// Retries a run, and repeats the request until `api` responds.
     pub(super) fn retry(&mut self, run: &RunReference, person: Person) {
         self.clock.advance(1);
@@ -268,4 +276,9 @@ impl Team {
         }
         matches!(response, Some(Ok(_)))
     }
+}
+
+pub(super) fn allowing_releases(settings: &str) -> String {
+    let settings = settings.replace("'cancel'", "'cancel', 'release'");
+    settings.replace("approvals =", "run_variables = ['image']\napprovals =")
 }

@@ -53,6 +53,29 @@ fn a_run_is_named_by_its_own_changes() {
 }
 
 #[test]
+fn declining_a_rollback_leaves_its_commit_green() {
+    with_both_statuses(Stages::default(), |team| {
+        let good = team.head();
+        team.change("ada", &[OPEN], 3);
+        team.roll_back_all(good);
+        team.work();
+        team.reject_only();
+        assert!(team.is_green(good, OPEN));
+    });
+}
+
+#[test]
+fn submitting_a_frozen_estate_does_not_turn_its_commit_green() {
+    with_both_statuses(Stages::default(), |team| {
+        team.freeze(OPEN);
+        let commit = team.change("ada", &[OPEN], 3);
+        team.submit(PLANNER, OPEN, json!({"ref": "main"}));
+        team.work();
+        assert!(!team.is_green(commit, OPEN));
+    });
+}
+
+#[test]
 fn a_rollback_is_named_by_what_it_undoes() {
     scenario(Stages::default(), |team| {
         let good = team.head();
