@@ -214,6 +214,13 @@ fn check_not_outdated(board: &Board, run: &Run) -> Result<(), ApiError> {
         );
         return Err(refusal(run, &reason));
     }
+    // The retry would replace the rollback's run.
+    if run.request.board_kind() == Kind::Full
+        && board.is_rolling_back(&run.estate)
+        && board.rollback_target(&run.estate) != run.commit().map(|commit| commit.sha.as_str())
+    {
+        return Err(refusal(run, "the estate is being rolled back; decline that rollback first"));
+    }
     let release = board.release_progress(&run.estate, run.request.rollout().id());
     if run.kind() == RunKind::Release && release.is_none() {
         let reason =

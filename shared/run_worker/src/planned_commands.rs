@@ -152,10 +152,10 @@ fn select(
 fn skipped_warning(listed: &[PlannedCommand]) -> Option<Diagnostic> {
     let names: Vec<String> = listed.iter().map(|command| command.id.to_string()).collect();
     let detail = format!(
-        "It was requested with -skip-commands, so these do not run: {}. Nothing undoes what they have done for a later commit, and the next push runs them again. So keep a migration's files when you revert its commit, or take the migration back first.",
+        "The rollback to this commit was requested with -skip-commands, so these do not run: {}. Nothing undoes what they have done for a later commit, and the next push runs them again. So keep a migration's files when you revert its commit, or take the migration back first.",
         names.join(", ")
     );
-    (!names.is_empty()).then(|| Diagnostic::warning("This rollback skips the commands", detail))
+    (!names.is_empty()).then(|| Diagnostic::warning("This run skips the commands", detail))
 }
 
 fn dropped_warning(left: &UnfinishedCommand) -> Diagnostic {

@@ -69,8 +69,9 @@ pub(crate) async fn admit(
 /// The news of a run that a person has requested.
 pub fn request(origin: &Origin, mut commit: RequestedCommit, now: i64) -> Request {
     let options = &origin.options;
-    // These apply nothing of their commit.
-    if options.destroy || options.refresh_only || options.unresolved().is_some() {
+    // These apply nothing of their commit. A refresh of any other commit writes that one's outputs.
+    let is_refresh_in_place = options.refresh_only && origin.wants_applied_commit;
+    if options.destroy || is_refresh_in_place || options.unresolved().is_some() {
         commit = RequestedCommit::Applied;
     } else if origin.board_kind() == Kind::Upload {
         commit = RequestedCommit::Head;

@@ -112,6 +112,9 @@ impl BoardClient<'_> {
             origin.changes =
                 Some(RunChanges { release: released::line(open), ..RunChanges::default() });
         }
+        if !is_head {
+            origin.skips_commands = self.has_skipped_commands(estate, sha).await?;
+        }
         let Some(earlier) = earlier else { return Ok(Some(origin)) };
         // A rule against approving one's own changes covers the runs that follow from them too.
         origin.author = earlier.request.author.clone();
@@ -127,7 +130,7 @@ impl BoardClient<'_> {
             }
             cause => {
                 origin.options.new_estate = earlier.request.options.new_estate;
-                origin.skips_commands = earlier.request.skips_commands
+                origin.skips_commands |= earlier.request.skips_commands
                     && earlier.commit().is_some_and(|commit| commit.sha == sha);
                 origin.wants_applied_commit = earlier.request.wants_applied_commit && !is_head;
                 if matches!(cause, board::Cause::Stale(_)) {
@@ -136,6 +139,18 @@ impl BoardClient<'_> {
             }
         }
         Ok(Some(origin))
+    }
+
+    /// Whether an estate was rolled back to a commit without its commands, which would fail again.
+    async fn has_skipped_commands(
+        &self,
+        estate: &EstateReference,
+        commit: &str,
+    ) -> Result<bool, RunStateError> {
+        let last = self.states.estate_record(estate).await?.applied.pop();
+        let Some(last) = last.filter(|last| last.commit == commit) else { return Ok(false) };
+        let origin = self.states.origin(estate, &last.run).await?;
+        Ok(origin.is_some_and(|origin| origin.skips_commands))
     }
 }
 

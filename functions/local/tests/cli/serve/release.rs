@@ -179,18 +179,26 @@ fn a_wrong_release_is_refused_and_shows_no_secret() {
     }
     assert_eq!(team.runs(APPS[0]).len(), 1);
 
-    for (value, words) in
-        [("undeclared=1", "-unset=undeclared"), ("token=hunter22", "-unset=token")]
-    {
-        let failed = release(&team, "pipeline", &["-follow", value, APPS[0]]);
-        assert_eq!(failed.code, 1, "{}", failed.stderr);
-        let run = team.run_where(APPS[0], |run| run["text"].as_str().unwrap().contains(words));
-        let all = format!("{run}{}{}{}", shown(&team, APPS[0]), failed.stdout, failed.stderr);
-        assert!(!all.contains("hunter22"), "{all}");
-    }
-    let unset =
-        release(&team, "pipeline", &["-follow", "-unset=token", "-unset=undeclared", APPS[0]]);
+    let failed = release(&team, "pipeline", &["-follow", "token=hunter22", APPS[0]]);
+    assert_eq!(failed.code, 1, "{}", failed.stderr);
+    let run = team.run_where(APPS[0], |run| run["text"].as_str().unwrap().contains("-unset=token"));
+    let all = format!("{run}{}{}{}", shown(&team, APPS[0]), failed.stdout, failed.stderr);
+    assert!(!all.contains("hunter22"), "{all}");
+    let unset = release(&team, "pipeline", &["-follow", "-unset=token", APPS[0]]);
     assert_eq!(unset.code, 0, "{}{}", unset.stdout, unset.stderr);
+}
+
+#[test]
+fn a_value_can_be_released_before_the_commit_that_declares_its_variable() {
+    let team = team();
+    let early = release(&team, "pipeline", &["-follow", "undeclared=1", APPS[0]]);
+    assert_eq!(early.code, 0, "{}{}", early.stdout, early.stderr);
+    team.run_where(APPS[0], |run| run["text"].as_str().unwrap().contains("is not used"));
+
+    let declared = "variable \"undeclared\" {}\noutput \"image\" { value = var.undeclared }";
+    team.push(&[(APPS[0], declared)]);
+    team.run_where(APPS[0], |run| run["status"] == "applied" && run["changes"]["destroy"] == 1);
+    assert_eq!(images(&team)[0], "1");
 }
 
 #[test]

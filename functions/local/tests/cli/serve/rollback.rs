@@ -153,6 +153,37 @@ fn a_rollback_that_is_rejected_downstream_removes_nothing() {
 }
 
 #[test]
+fn a_refresh_that_would_publish_a_rolled_back_output_is_held() {
+    let team = Team::new(&[("network", "", "")]);
+    for note in ["good", "bad"] {
+        team.push(&[("network", &network("vpc", note))]);
+        team.apply("network");
+    }
+    roll_back(&team, &["network"]);
+    team.apply("network");
+    team.succeed("olga", "network", &["submit", "-apply", "-refresh-only"]);
+    assert_says(&team.waiting("network"), "It was rolled back to commit");
+}
+
+#[test]
+fn a_retry_does_not_replace_a_rollback() {
+    let team = Team::new(&[("app", "", "")]);
+    team.push(&[("app", ONE)]);
+    team.apply("app");
+    let fails = "resource \"terraform_data\" \"c\" {\n lifecycle {\n postcondition {\n\
+                 condition = self.id == \"\"\n error_message = \"Bad.\"\n }\n }\n}\n";
+    team.push(&[("app", &format!("{TWO}{fails}"))]);
+    let failed = team.decide(&team.waiting("app"), "approve", "failed");
+    roll_back(&team, &["app"]);
+    team.waiting("app");
+    let shown = plumb(&team, "grace", &["status"], "").stdout;
+    assert!(!shown.contains("rolled back to"), "{shown}");
+    team.plumb("grace", "app", &["retry", failed["run"].as_str().unwrap()])
+        .assert_refused("rolled back");
+    assert_eq!(team.apply("app")["changes"]["destroy"], 2);
+}
+
+#[test]
 fn approve_waits_for_the_plan() {
     let team = Team::new(&[("network", "", "")]);
     team.commit(&[("network", ONE)]);

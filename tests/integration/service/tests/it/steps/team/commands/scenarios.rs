@@ -3,6 +3,7 @@
 use super::super::PLANNER;
 use super::super::git::sha;
 use super::super::machine::Stage;
+use super::super::people::allowing_releases;
 use super::{FAILING, PRODUCTION, Pipeline, STAGING, assert_has, scenario};
 use engine_model::environment::stop::Deadline;
 use jiff::SignedDuration;
@@ -36,6 +37,12 @@ impl Pipeline {
         self.set("smoke", "fails", true);
         assert_eq!(self.deploy_input(2), ALL);
         self.set("smoke", "fails", false);
+    }
+
+    fn release_to_staging(&mut self) {
+        self.upload(&allowing_releases(&self.settings));
+        self.release(STAGING);
+        self.finish();
     }
 }
 
@@ -82,6 +89,21 @@ fn a_rollback_whose_migration_fails_can_skip_the_commands() {
             &log,
             &["do not run: before_apply.migrate, after_apply.purge, after_apply.smoke"],
         );
+
+        pipeline.release_to_staging();
+        assert_eq!(pipeline.started(), NONE);
+        assert_eq!(pipeline.last_status(STAGING), Status::NothingToDo);
+    });
+}
+
+#[test]
+fn a_failed_release_leaves_the_status_of_its_commit() {
+    scenario(&[STAGING], |pipeline| {
+        let before = pipeline.host.lock().statuses.clone();
+        pipeline.set("smoke", "fails", true);
+        pipeline.release_to_staging();
+        assert_eq!(pipeline.last_status(STAGING), Status::Failed);
+        assert_eq!(pipeline.host.lock().statuses, before);
     });
 }
 
