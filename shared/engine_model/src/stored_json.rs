@@ -19,6 +19,11 @@ pub fn parse(text: &str) -> serde_json::Result<Json> {
     tree(text.trim_ascii_start(), LEVELS)
 }
 
+/// Whether two texts are the same JSON, apart from the order of keys and other formatting.
+pub fn is_same(a: &str, b: &str) -> bool {
+    a == b || parse(a).is_ok_and(|a| parse(b).is_ok_and(|b| a == b))
+}
+
 /// `serde_json` parses at most 128 levels at once. Up to `levels` more are parsed one at a time.
 fn tree(text: &str, levels: usize) -> serde_json::Result<Json> {
     let whole = serde_json::from_str(text);

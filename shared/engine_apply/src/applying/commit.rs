@@ -117,8 +117,12 @@ fn refreshed_records(walk: &ApplyWalk) -> Records<'_> {
             object.prevent_destroy = is_protected_after_apply(configuration, address, &object);
             match walk.records.encode(&refreshed.provider, &schema, &object) {
                 Ok(mut stored) => {
+                    let old = recorded.and_then(|record| record.current.as_ref());
+                    if let Some(old) = old {
+                        stored.format_like(old);
+                    }
                     // Do not write a record only to add the marks that every reader adds.
-                    if let Some(old) = recorded.and_then(|record| record.current.as_ref())
+                    if let Some(old) = old
                         && old.attributes == stored.attributes
                         && old.hidden_paths != stored.hidden_paths
                     {

@@ -5,6 +5,7 @@ pub mod kept;
 pub mod terraform_data;
 pub mod undeclared;
 
+use crate::stored_json;
 use concealment::HiddenPaths;
 use providers::TypedSchema;
 use serde::{Deserialize, Serialize};
@@ -42,6 +43,19 @@ pub struct StoredObject {
 }
 
 impl StoredObject {
+    /// Takes the text of the attributes and of the identity from `other`, if it is the same JSON. A
+    /// state file orders keys differently, which must not make two objects differ.
+    pub fn format_like(&mut self, other: &StoredObject) {
+        if stored_json::is_same(&self.attributes, &other.attributes) {
+            self.attributes = other.attributes.clone();
+        }
+        if let (Some(own), Some(others)) = (&mut self.identity, &other.identity)
+            && stored_json::is_same(&own.attributes, &others.attributes)
+        {
+            own.attributes = others.attributes.clone();
+        }
+    }
+
     /// The object with this value. [`hiding::decoded`](crate::hiding::decoded) also marks it.
     pub(crate) fn with_value(&self, value: Value) -> Object {
         Object {

@@ -369,24 +369,9 @@ fn same_objects(a: &InstanceState, b: &InstanceState) -> bool {
 }
 
 fn same_object(a: &StoredObject, b: &StoredObject) -> bool {
-    let identity = match (&a.identity, &b.identity) {
-        (None, None) => true,
-        (Some(a), Some(b)) => {
-            a.schema_version == b.schema_version && same_json(&a.attributes, &b.attributes)
-        }
-        _ => false,
-    };
-    let laid_out = StoredObject {
-        attributes: a.attributes.clone(),
-        identity: a.identity.clone(),
-        ..b.clone()
-    };
-    identity && same_json(&a.attributes, &b.attributes) && *a == laid_out
-}
-
-fn same_json(a: &str, b: &str) -> bool {
-    let value = engine_model::stored_json::parse;
-    a == b || value(a).ok().is_some_and(|a| value(b).is_ok_and(|b| a == b))
+    let mut b = b.clone();
+    b.format_like(a);
+    *a == b
 }
 
 /// Applies Terraform's rules: the lineage must match, and the serial must be higher unless the

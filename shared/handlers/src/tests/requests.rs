@@ -4,6 +4,7 @@ use crate::OperationContext;
 use crate::apply::PlanToApply;
 use crate::plan::{PlanKind, PlanOutcome};
 use crate::state_edits::edit::Editor;
+use crate::state_edits::push::push;
 use crate::tests::saved_plans::builtin_only;
 use crate::tests::usual_requests::{to_apply, to_plan};
 use async_trait::async_trait;
@@ -20,9 +21,10 @@ use engine_model::environment::stop::Stop;
 use engine_model::record_format::key::EstateName;
 use engine_model::saved_plan::HmacKey;
 use engine_model::source::{self, Modules};
+use engine_model::state_file;
 use engine_model::transaction_config::TransactionConfig;
 use engine_transaction::editing::relocate;
-use engine_transaction::estate::Estate;
+use engine_transaction::estate::{Estate, PushRules};
 use language::files::{FileSystem, Memory};
 use language::module::{LoadInputs, Queries};
 use project_settings::Project;
@@ -118,13 +120,18 @@ pub(crate) async fn plan(context: &OperationContext) -> PlanOutcome {
     outcome
 }
 
-/// Opens an estate in the server's bucket, as a new process would.
-async fn estate(server: &BucketServer, generation: &str) -> OperationContext {
-    let toml = format!(
+/// The settings of a store in the server's bucket.
+fn store_in(server: &BucketServer) -> String {
+    format!(
         "[store.s3]\nbucket = \"records\"\nbucket_owner = \"{}\"\nendpoint = \"{}\"\npath_style = true\n",
         BucketServer::OWNER,
         server.endpoint()
-    );
+    )
+}
+
+/// Opens an estate in the server's bucket, as a new process would.
+async fn estate(server: &BucketServer, generation: &str) -> OperationContext {
+    let toml = store_in(server);
     let configuration = format!(
         r#"
 resource "terraform_data" "many" {{
@@ -248,11 +255,7 @@ async fn requests_are_as_few_as_is_promised() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_command_reads_no_record_that_it_has_seen() {
     let server = BucketServer::start();
-    let toml = format!(
-        "[store.s3]\nbucket = \"records\"\nbucket_owner = \"{}\"\nendpoint = \"{}\"\npath_style = true\n",
-        BucketServer::OWNER,
-        server.endpoint()
-    );
+    let toml = store_in(&server);
     let configuration = files("resource \"terraform_data\" \"a\" { count = 20 }");
     let context = open_context(&toml, Path::new("/"), configuration.clone()).await;
     let plan = PlanToApply::InMemory { plan: Box::new(plan(&context).await.saved), paused: false };
@@ -273,4 +276,38 @@ async fn a_command_reads_no_record_that_it_has_seen() {
     assert_eq!(Costs::instance_keys(&cost.reads), [""; 0]);
     // The claims of the first apply do not each cost a read of its transaction.
     assert!(cost.reads.len() < 15, "{cost:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_first_apply_after_a_push_writes_only_the_records_that_change() {
+    let open = async |server: &BucketServer, first: &str| {
+        let configuration = format!(
+            r#"resource "terraform_data" "a" {{
+  count = 20
+  input = count.index == 0 ? "{first}" : "same"
+}}"#
+        );
+        open_context(&store_in(server), Path::new("/"), files(&configuration)).await
+    };
+    let apply = async |context: &OperationContext| {
+        let plan = Box::new(plan(context).await.saved);
+        let request = to_apply(PlanToApply::InMemory { plan, paused: false }, "run");
+        crate::apply::apply(context, request, None, None).await.unwrap();
+    };
+    let earlier_server = BucketServer::start();
+    let earlier = open(&earlier_server, "one").await;
+    apply(&earlier).await;
+    let file = state_file::write(&earlier.estate.read().await.unwrap().state, "1.15.5").unwrap();
+
+    let server = BucketServer::start();
+    let context = open(&server, "two").await;
+    let principal = Principal::from_stored("ada");
+    let editor =
+        Editor { estate: &context.estate, contract: None, terms: context.terms, principal };
+    push(&editor, "terraform.tfstate", &file, PushRules::Forced).await.unwrap();
+    server.take_received();
+    apply(&context).await;
+    let cost = Costs::from_server(&server);
+    let written: BTreeSet<&String> = Costs::instance_keys(&cost.writes).into_iter().collect();
+    assert_eq!(written.len(), 1, "{written:?}");
 }

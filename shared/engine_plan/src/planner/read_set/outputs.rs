@@ -10,6 +10,7 @@ use engine_model::address_prefix::AddressPrefix;
 use engine_model::plan::Plan;
 use engine_model::plan::changes::Action;
 use engine_model::saved_plan::inputs::Reliance;
+use engine_model::stored_json;
 use language::reads::Extent;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -126,7 +127,7 @@ fn is_as_recorded(walk: &PlanWalk, plan: &Plan, address: &ResourceInstance) -> b
         let schema = resource_schema(&schemas, ResourceMode::Data, &address.resource.ty)?;
         let null_store = walk.context.working.null_store;
         let read = encode(&read.provider, schema, read.current.as_ref()?, null_store).ok()?;
-        Some(read.attributes == recorded.attributes)
+        Some(stored_json::is_same(&read.attributes, &recorded.attributes))
     };
     compared() == Some(true)
 }
