@@ -18,7 +18,7 @@ use lambda_runtime::{LambdaEvent, service_fn};
 use run_model::reference::{Invocation, RunReference};
 use run_model::runner::{Compute, Runner, StepAnswer};
 use run_step::environment::function::FunctionEnvironment;
-use run_step::environment::{built_in, invocation_settings};
+use run_step::environment::{built_in, invocation_cache};
 use run_step::error::StepError;
 use run_step::logging::{self, Outcome, Subject};
 use serde::Serialize;
@@ -125,7 +125,7 @@ where
             let subject = subject(&event.payload);
             let invocation = async {
                 match function.begin_invocation() {
-                    Ok(()) => invocation_settings::scope(handle(function.clone(), event)).await,
+                    Ok(()) => invocation_cache::scope(handle(function.clone(), event)).await,
                     Err(error) => unavailable(&error),
                 }
             };

@@ -186,15 +186,18 @@ async fn rendering(
     let folder = keys::rendered_plans();
     let put =
         |bytes: Vec<u8>| artifact::put_by_digest(&*step.stores.artifacts, &folder, bytes.into());
-    let text = match step.run.mode {
-        Mode::Apply => None,
-        _ => Some(put(text.into_bytes()).await?),
+    let text = async {
+        match step.run.mode {
+            Mode::Apply => Ok(None),
+            _ => put(text.into_bytes()).await.map(Some),
+        }
     };
     let fingerprints =
         plan.inputs().map(|inputs| Fingerprints::from_plan(&view, &inputs)).unwrap_or_default();
     let part = RenderedPart { part, fingerprints };
     // Plain data always has a JSON form.
-    let part = put(serde_json::to_vec(&part).unwrap_or_default()).await?;
+    let part = put(serde_json::to_vec(&part).unwrap_or_default());
+    let (text, part) = futures::try_join!(text, part)?;
     let mut rendering = Rendering::new(part, counts(&view), step.environment.clock.seconds());
     rendering.change_digest = plan.change_digest().map(|digest| digest.to_string());
     rendering.has_changes = view.is_applyable();

@@ -5,7 +5,7 @@ mod changed_protection;
 use crate::findings;
 use crate::notify::annotations::name_downstream;
 use crate::notify::{Notifier, NotifyError, Report};
-use crate::run_output::{details, find_approval, run_text};
+use crate::run_output::{details_from, find_approval, parts, run_text};
 use run_model::link;
 use run_model::reference::{Answer, Mode, Outcome, ReportInvocation, RunReference};
 use run_model::run::lifecycle::{self, Event};
@@ -124,9 +124,12 @@ async fn compose(
     api: Option<&str>,
 ) -> Result<Report, StepError> {
     let stores = environment.stores(&state.estate.0).await?;
-    let (approval, text) =
-        futures::join!(find_approval(states, state), run_text(state, &stores, api));
-    let mut details = details(state, approval.as_ref(), &stores, api).await;
+    let (approval, text, parts) = futures::join!(
+        find_approval(states, state),
+        run_text(state, &stores, api),
+        parts(&state.progress, &stores)
+    );
+    let mut details = details_from(parts, state, approval.as_ref(), &stores, api).await;
     name_downstream(&mut details, state);
     let mut report =
         Report { details: Some(Box::new(details)), ..Report::from_run(state, text, api) };

@@ -44,7 +44,18 @@ pub async fn details(
     stores: &Stores,
     api: Option<&str>,
 ) -> RunReport {
-    let mut report = run_report(state, approval, parts(&state.progress, stores).await, api);
+    details_from(parts(&state.progress, stores).await, state, approval, stores, api).await
+}
+
+/// Like [`details`], for a caller that has read the [`parts`].
+pub(crate) async fn details_from(
+    parts: Vec<StepReport>,
+    state: &Run,
+    approval: Option<&Approval>,
+    stores: &Stores,
+    api: Option<&str>,
+) -> RunReport {
+    let mut report = run_report(state, approval, parts, api);
     if state.status() == Status::Failed && state.progress.changes.is_none() {
         // A plan that has failed before its first change must not read as one without changes.
         report.plan.take_if(|plan| plan.changes.is_empty() && plan.drift.is_empty());

@@ -122,8 +122,10 @@ impl<'a> Windows<'a> {
     /// maps CloudTrail events to estates. Also schedules a drift check if events for the estate are
     /// waiting for one.
     pub(crate) async fn after_run(&self, estate: &EstateReference) -> Result<(), StepError> {
-        Directory::update(self.states, self.deployment, estate).await?;
-        if self.advance(estate).await?.pending.is_some() {
+        let updating = Directory::update(self.states, self.deployment, estate);
+        let (updated, marks) = futures::join!(updating, self.advance(estate));
+        updated?;
+        if marks?.pending.is_some() {
             self.change_marks::<StepError>(estate, |_| {}).await?;
         }
         Ok(())

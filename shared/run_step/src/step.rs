@@ -448,7 +448,10 @@ async fn open(
     call: StepCall,
     stores: impl Future<Output = Result<Stores, FunctionEnvironmentError>>,
 ) -> Result<Step<'_>, StepError> {
-    open_in(environment, environment.run_states().await?, call, stores).await
+    let opening = open_in(environment, environment.run_states().await?, call, stores);
+    // Every step needs the settings. If they cannot be read, it fails when it asks for them.
+    let (step, _) = tokio::join!(opening, environment.deployment());
+    step
 }
 
 async fn open_in(
@@ -457,7 +460,7 @@ async fn open_in(
     StepCall { run, draft }: StepCall,
     stores: impl Future<Output = Result<Stores, FunctionEnvironmentError>>,
 ) -> Result<Step<'_>, StepError> {
-    let (state, stores) = tokio::join!(states.read_run(&run.estate, &run.run), stores);
+    let (state, stores) = tokio::join!(states.recall_run(&run.estate, &run.run), stores);
     let state = state?;
     if state.status().is_final() {
         let run = run.run;

@@ -7,7 +7,7 @@
 use crate::json_record::encode;
 use crate::states::{RunStateError, RunStates, retry_conflicts};
 use bytes::Bytes;
-use records::{Key, RecordStore, StoreError, Version};
+use records::{Key, Record, RecordStore, StoreError, Version};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -33,6 +33,9 @@ pub enum IfDamaged {
 /// The content of a document.
 pub trait Document: Clone + PartialEq + Serialize + DeserializeOwned {
     const IF_DAMAGED: IfDamaged = IfDamaged::Fail;
+    /// Whether a change starts from this invocation's copy. A change that leaves an outdated copy
+    /// as it is writes nothing, and so does not notice that it is outdated.
+    const STARTS_FROM_COPY: bool = false;
 }
 
 impl RunStates {
@@ -48,6 +51,15 @@ impl RunStates {
         key: &Key,
     ) -> Result<Option<(T, Version)>, RunStateError> {
         let Some(record) = self.store().get(key).await? else { return Ok(None) };
+        Ok(Some((decode(key, &record.body)?, record.version)))
+    }
+
+    /// Like [`Self::read_json`], as this invocation has last seen the record.
+    pub(crate) async fn recall_json<T: DeserializeOwned>(
+        &self,
+        key: &Key,
+    ) -> Result<Option<(T, Version)>, RunStateError> {
+        let Some(record) = self.recall(key).await? else { return Ok(None) };
         Ok(Some((decode(key, &record.body)?, record.version)))
     }
 
@@ -71,7 +83,11 @@ impl RunStates {
         let conflicts = AtomicU32::new(0);
         let attempt = || async {
             self.back_off(conflicts.fetch_add(1, Ordering::Relaxed)).await;
-            let (before, version) = read::<T>(self.store(), key).await?;
+            let (before, version) = if T::STARTS_FROM_COPY {
+                document_in::<T>(key, self.recall(key).await?)?
+            } else {
+                read::<T>(self.store(), key).await?
+            };
             let mut after = before.clone();
             change(&mut after);
             if let Some(document) = &after
@@ -101,7 +117,14 @@ pub(crate) async fn read<T: Document>(
     store: &dyn RecordStore,
     key: &Key,
 ) -> Result<(Option<T>, Version), RunStateError> {
-    let Some(record) = store.get(key).await? else { return Ok((None, Version::absent())) };
+    document_in(key, store.get(key).await?)
+}
+
+fn document_in<T: Document>(
+    key: &Key,
+    record: Option<Record>,
+) -> Result<(Option<T>, Version), RunStateError> {
+    let Some(record) = record else { return Ok((None, Version::absent())) };
     let document = match T::IF_DAMAGED {
         IfDamaged::Fail => Some(decode(key, &record.body)?),
         IfDamaged::Replace => decode(key, &record.body).ok(),

@@ -65,6 +65,19 @@ impl RunStates {
         Ok(state.verify(origin))
     }
 
+    /// Like [`RunStates::read_run`], as this invocation has last seen the run. It may have been
+    /// cancelled or stopped since.
+    pub async fn recall_run(
+        &self,
+        estate: &EstateReference,
+        run: &RunId,
+    ) -> Result<Run, RunStateError> {
+        let key = keys::origin(estate, run)?;
+        let ((state, _), origin) =
+            futures::try_join!(self.recall_state(estate, run), self.recall_json(&key))?;
+        Ok(state.verify(origin.map(|(origin, _)| origin)))
+    }
+
     /// Reads the [`Origin`] of a run whose state is already loaded.
     pub async fn verify(&self, state: StoredRun) -> Result<Run, RunStateError> {
         let origin = self.origin(&state.estate, &state.id).await?;
@@ -82,7 +95,7 @@ impl RunStates {
         let key = keys::origin(estate, run)?;
         let absent = || RunStateError::Absent { run: run.clone(), estate: estate.0.to_string() };
         let attempt = || async {
-            let (mut origin, version) = self.read_json(&key).await?.ok_or_else(absent)?;
+            let (mut origin, version) = self.recall_json(&key).await?.ok_or_else(absent)?;
             change(&mut origin);
             self.store().put_if_version(&key, encode(&origin), &version).await?;
             Ok(origin)

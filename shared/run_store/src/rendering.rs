@@ -123,6 +123,16 @@ impl RunStates {
         Ok(self.document::<Option<Rendering>>(&keys::rendering(estate, run)?).await?.flatten())
     }
 
+    /// Like [`RunStates::rendering`], as this invocation has last seen it.
+    pub async fn recall_rendering(
+        &self,
+        estate: &EstateReference,
+        run: &RunId,
+    ) -> Result<Option<Rendering>, RunStateError> {
+        let stored = self.recall_json(&keys::rendering(estate, run)?).await?;
+        Ok(stored.and_then(|(rendering, _)| rendering))
+    }
+
     /// Stores a rendering, and returns the one that was stored first.
     pub async fn record_rendering(
         &self,

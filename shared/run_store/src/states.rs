@@ -10,7 +10,7 @@ use engine_model::environment::clock::Clock;
 use engine_model::environment::identifiers::{RunId, WriteId};
 use engine_model::environment::random::Random;
 use futures::future::try_join_all;
-use records::{Key, RecordStore, StoreError, Version};
+use records::{Copies, Key, Record, RecordStore, RunCache, StoreError, Version};
 use run_model::origin::Origin;
 use run_model::plain_status::PlainStatus;
 use run_model::reference::EstateReference;
@@ -107,9 +107,12 @@ where
 }
 
 /// The states of all runs.
+///
+/// A read asks the store, unless its method is named `recall…`. A change of a run's state or
+/// origin starts from this invocation's copy, because its write conflicts if that is outdated.
 #[derive(Clone)]
 pub struct RunStates {
-    store: Arc<dyn RecordStore>,
+    store: Arc<RunCache>,
     clock: Arc<dyn Clock>,
     random: Arc<dyn Random>,
     /// The clock's elapsed time after which a write that conflicts is repeated without a pause.
@@ -123,7 +126,14 @@ impl RunStates {
         clock: Arc<dyn Clock>,
         random: Arc<dyn Random>,
     ) -> RunStates {
+        let store = Arc::new(RunCache::new(store, Copies::default()));
         RunStates { store, clock, random, pauses_end: Duration::MAX }
+    }
+
+    /// Shares the copies of records with the other parts of one invocation.
+    #[must_use]
+    pub fn with_copies(self, copies: Copies) -> RunStates {
+        RunStates { store: Arc::new(self.store.with_copies(copies)), ..self }
     }
 
     /// For a caller that must respond soon: all pauses after write conflicts end within `time`.
@@ -134,6 +144,11 @@ impl RunStates {
 
     pub fn store(&self) -> &dyn RecordStore {
         &*self.store
+    }
+
+    /// A record as this invocation has last seen it. The store is asked only if it has not.
+    pub async fn recall(&self, key: &Key) -> Result<Option<Record>, StoreError> {
+        self.store.recall(key).await
     }
 
     pub fn clock(&self) -> &dyn Clock {
@@ -185,27 +200,17 @@ impl RunStates {
         estate: &EstateReference,
         run: &RunId,
     ) -> Result<StoredRun, RunStateError> {
-        self.read_versioned(estate, run).await.map(|(state, _)| state)
+        let record = self.store.get(&keys::run_state(estate, run)?).await?;
+        Ok(state_in(record, estate, run)?.0)
     }
 
-    async fn read_versioned(
+    /// The state as this invocation has last seen it.
+    pub(crate) async fn recall_state(
         &self,
         estate: &EstateReference,
         run: &RunId,
     ) -> Result<(StoredRun, Version), RunStateError> {
-        let key = keys::run_state(estate, run)?;
-        let record = self.store.get(&key).await?.ok_or_else(|| RunStateError::Absent {
-            run: run.clone(),
-            estate: estate.0.to_string(),
-        })?;
-        let state = decoded(&key, &record.body)?;
-        // Callers use the state's estate and run ID to look up its trusted request and its
-        // approval, so both must match the key.
-        if state.estate != *estate || state.id != *run {
-            let problem = "it describes another run".to_owned();
-            return Err(RunStateError::Unreadable { key: key.to_string(), problem });
-        }
-        Ok((state, record.version))
+        state_in(self.recall(&keys::run_state(estate, run)?).await?, estate, run)
     }
 
     /// Updates the state of a run that has not ended. `change` may be called several times.
@@ -244,7 +249,7 @@ impl RunStates {
     ) -> Result<Transition, RunStateError> {
         let key = keys::run_state(estate, run)?;
         let attempt = || async {
-            let (state, version) = self.read_versioned(estate, run).await?;
+            let (state, version) = self.recall_state(estate, run).await?;
             let before = state.status();
             if before.is_final() {
                 // The function that ended the run may have crashed before it updated the summary.
@@ -276,6 +281,25 @@ pub enum Begun {
 
 fn encoded(state: &StoredRun) -> bytes::Bytes {
     encode(&RunState::from(state))
+}
+
+/// Decodes the record at the key of a run's state.
+fn state_in(
+    record: Option<Record>,
+    estate: &EstateReference,
+    run: &RunId,
+) -> Result<(StoredRun, Version), RunStateError> {
+    let key = keys::run_state(estate, run)?;
+    let record = record
+        .ok_or_else(|| RunStateError::Absent { run: run.clone(), estate: estate.0.to_string() })?;
+    let state = decoded(&key, &record.body)?;
+    // Callers use the state's estate and run ID to look up its trusted request and its approval, so
+    // both must match the key.
+    if state.estate != *estate || state.id != *run {
+        let problem = "it describes another run".to_owned();
+        return Err(RunStateError::Unreadable { key: key.to_string(), problem });
+    }
+    Ok((state, record.version))
 }
 
 fn decoded(key: &Key, body: &[u8]) -> Result<StoredRun, RunStateError> {

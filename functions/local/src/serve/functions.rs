@@ -17,6 +17,7 @@ use run_control::jobs::JobAnswer;
 use run_model::reference::{Answer, Invocation};
 use run_model::runner::{Compute, Runner, StepAnswer};
 use run_step::environment::function::FunctionEnvironment;
+use run_step::environment::invocation_cache;
 use run_step::environment::local::SecretFiles;
 use run_step::error::StepError;
 use run_step::logging::{self, AwsIds};
@@ -200,7 +201,8 @@ impl Steps {
         let subject = call.subject();
         self.log.started(&subject, &runner);
         let step = async {
-            match Box::pin(self.dispatch(environment, executions, &runner, call)).await {
+            let dispatching = self.dispatch(environment, executions, &runner, call);
+            match invocation_cache::scope(dispatching).await {
                 Ok((response, outcome)) => (Ok(Some(response)), outcome),
                 Err(error) => {
                     let outcome = logging::Outcome::from_error(&error);

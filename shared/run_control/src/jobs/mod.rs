@@ -252,12 +252,12 @@ impl<'a> Jobs<'a> {
 
     /// The rendering of a run's signed plan. A run that applies an earlier plan gets its own here.
     async fn rendering(&self, run: &RunReference) -> Result<Result<Rendering, Answer>, StepError> {
-        if let Some(rendering) = self.states.rendering(&run.estate, &run.run).await? {
+        if let Some(rendering) = self.states.recall_rendering(&run.estate, &run.run).await? {
             return Ok(Ok(rendering));
         }
         let invocation = RenderInvocation { run: run.clone(), response: Value::Null };
         let answer = Box::pin(render(self.services.environment, invocation)).await?;
-        Ok(self.states.rendering(&run.estate, &run.run).await?.ok_or(answer))
+        Ok(self.states.recall_rendering(&run.estate, &run.run).await?.ok_or(answer))
     }
 
     /// Copies the admission into the run's origin, where `apply` requires it.

@@ -192,11 +192,13 @@ async fn verify(
         return Err(StepError::Mismatched);
     }
     let key = step.environment.key_of(&step.run.estate.0).await?;
-    if !key.verify(file.digest(), file.signature()).await.map_err(RunError::from)? {
+    let masks = run_store::plan_masks::load(&*step.stores.artifacts, &reference.artifact.key);
+    let (is_signed, masks) = futures::join!(key.verify(file.digest(), file.signature()), masks);
+    if !is_signed.map_err(RunError::from)? {
         return Err(StepError::Unsigned);
     }
     step.origin()?.check_plan(reference, plan)?;
-    Ok(run_store::plan_masks::load(&*step.stores.artifacts, &reference.artifact.key).await?)
+    Ok(masks?)
 }
 
 async fn signed_rendering(

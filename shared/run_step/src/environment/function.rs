@@ -2,7 +2,7 @@
 //! deployment's environment and a source archive. All functions share this one path, so that they
 //! cannot differ.
 
-use super::invocation_settings;
+use super::invocation_cache;
 use super::local::{Handover, LocalDeployment};
 use super::provider_mirror::{MirrorError, UnpackedChecksums};
 use super::step_folder::StepFolder;
@@ -277,7 +277,8 @@ impl FunctionEnvironment {
     /// If the store cannot be opened.
     pub async fn run_states(&self) -> Result<RunStates, FunctionEnvironmentError> {
         let store = self.deployment_stores(&self.project()?).runs().await?;
-        Ok(RunStates::new(store, self.clock.clone(), self.random.clone()))
+        let states = RunStates::new(store, self.clock.clone(), self.random.clone());
+        Ok(states.with_copies(invocation_cache::current().runs))
     }
 
     /// The location of a key in the store of runs, as the state machine reads it.
@@ -324,7 +325,7 @@ impl FunctionEnvironment {
     /// # Errors
     /// If the settings are missing or invalid.
     pub async fn deployment(&self) -> Result<Arc<Deployment>, FunctionEnvironmentError> {
-        let settings = invocation_settings::current();
+        let settings = invocation_cache::current().settings;
         settings.get_or_try_init(|| self.read_deployment()).await.cloned()
     }
 

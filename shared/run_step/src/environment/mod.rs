@@ -12,7 +12,7 @@ pub mod estate_inputs;
 mod estate_stores;
 pub mod function;
 mod google_federation;
-pub mod invocation_settings;
+pub mod invocation_cache;
 pub mod local;
 mod mirror_error;
 pub mod mirrored_archive;

@@ -36,6 +36,7 @@ pub(super) struct Stamped<T> {
 
 impl<T: Clone + PartialEq + Serialize + DeserializeOwned> Document for Stamped<T> {
     const IF_DAMAGED: IfDamaged = IfDamaged::Replace;
+    const STARTS_FROM_COPY: bool = true;
 }
 
 impl<T: Clone + PartialEq + Serialize + DeserializeOwned + Send + Sync> Stamped<T> {

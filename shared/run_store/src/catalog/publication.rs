@@ -81,8 +81,12 @@ impl Publication<'_> {
                 writes.push(async move { shard.write(states, &key).await });
             }
         }
-        iter(writes).buffer_unordered(AT_ONCE).try_collect::<()>().await?;
-        Stamped { stamp, content: names }.write(states, &keys::catalog_names(estate)?).await?;
+        let names = Stamped { stamp, content: names };
+        let names_key = keys::catalog_names(estate)?;
+        futures::try_join!(
+            iter(writes).buffer_unordered(AT_ONCE).try_collect::<()>(),
+            names.write(states, &names_key)
+        )?;
         let content = Manifest { run: self.run.clone(), updated: self.now, serial, shards };
         Stamped { stamp, content }.write(states, &keys::catalog_manifest(estate)?).await
     }

@@ -35,15 +35,17 @@ pub(super) struct VersionedSummary {
 impl RunStates {
     /// Indexes a run whose first state was just written.
     pub(crate) async fn index_new_run(&self, state: &StoredRun) {
-        if let Err(error) = self.index_run_id(state).await {
-            tracing::warn!(%error, "cannot add the run to the index of IDs");
-        }
         // Summarise only runs that a principal requested. A webhook may start a run for every
         // estate, and most of those end at once; the rest are summarised after `fetch`.
-        if !state.unverified_request().kind().is_check()
-            && matches!(state.unverified_request().author, Author::Principal(_))
-        {
-            self.summarize(state).await;
+        let request = state.unverified_request();
+        let summarizing = async {
+            if !request.kind().is_check() && matches!(request.author, Author::Principal(_)) {
+                self.summarize(state).await;
+            }
+        };
+        let (indexed, ()) = futures::join!(self.index_run_id(state), summarizing);
+        if let Err(error) = indexed {
+            tracing::warn!(%error, "cannot add the run to the index of IDs");
         }
     }
 

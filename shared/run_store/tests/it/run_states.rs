@@ -3,8 +3,8 @@
 use engine_model::environment::identifiers::{PlanId, Principal, RunId};
 use engine_model::record_format::key::EstateName;
 use project_settings::Approvals;
-use records::MemoryStore;
 use records::testing::{Answer, ObservedStore, Write};
+use records::{CountingStore, MemoryStore};
 use run_model::approvers::{Occasion, Refusal};
 use run_model::artifact::ArtifactReference;
 use run_model::author::Author;
@@ -346,4 +346,32 @@ async fn nobody_has_to_approve_where_the_policy_says_so() {
     let run = RunId::from_stored("r1");
     let required = approval::require(&states, &policy, &estate("network"), &run, &plan()).await;
     assert_eq!(required.unwrap(), None);
+}
+
+#[tokio::test]
+async fn a_change_starts_from_the_invocations_copy_and_keeps_what_another_has_written_since() {
+    let store = Arc::new(CountingStore::new(Arc::new(MemoryStore::new())));
+    let clock = Arc::new(SetClock::at(1_000_000));
+    let random = Arc::new(Counter::default());
+    let own = RunStates::new(store.clone(), clock.clone(), random.clone());
+    let other = RunStates::new(store.clone(), clock, random);
+    let new = new("r1", "network", Author::Login("ada".into()));
+    own.begin_run(own.new_origin(&new)).await.unwrap();
+    let NewRun { estate, run, .. } = &new;
+    let ada = Principal::from_stored("ada");
+
+    let before = store.counts().total();
+    own.recall_run(estate, run).await.unwrap();
+    own.change_run(estate, run, |state| state.progress.has_changes = true).await.unwrap();
+    own.change_origin(estate, run, |origin| origin.on_branch = true).await.unwrap();
+    assert_eq!(store.counts().total() - before, 2);
+
+    other.change_run(estate, run, |state| state.progress.is_paused = true).await.unwrap();
+    other.change_origin(estate, run, |origin| origin.stopped_by = Some(ada.clone())).await.unwrap();
+    let state = own.change_run(estate, run, |_| {}).await.unwrap();
+    let origin = own.change_origin(estate, run, |_| {}).await.unwrap();
+    assert!(state.progress.is_paused && origin.stopped_by.is_some());
+
+    other.change_origin(estate, run, |origin| origin.on_branch = false).await.unwrap();
+    assert!(!own.read_run(estate, run).await.unwrap().request.on_branch);
 }

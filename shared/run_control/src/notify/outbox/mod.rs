@@ -301,7 +301,7 @@ impl Outbox {
         run: &RunReference,
         kind: EventKind,
     ) -> Result<Option<NotifyError>, StepError> {
-        let state = self.states.read_run(&run.estate, &run.run).await?;
+        let state = self.states.recall_run(&run.estate, &run.run).await?;
         let progress = tally_notifier::progress(&state, kind);
         if progress.tallies.is_empty() {
             return Ok(None);

@@ -215,7 +215,8 @@ impl<T: PartialEq> Slot<T> {
 }
 
 /// Changes the record of a status or comment by compare-and-swap. A record that cannot be decoded
-/// counts as missing.
+/// counts as missing. After a write to the host, the progress always changes, so an outdated copy
+/// conflicts.
 async fn update<T: Serialize + DeserializeOwned>(
     states: &RunStates,
     key: &Key,
@@ -223,7 +224,7 @@ async fn update<T: Serialize + DeserializeOwned>(
     change: impl Fn(Option<Slot<T>>) -> Slot<T>,
 ) -> Result<Slot<T>, DeliveryError> {
     let attempt = || async {
-        let record = states.store().get(key).await?;
+        let record = states.recall(key).await?;
         let slot =
             change(record.as_ref().and_then(|record| serde_json::from_slice(&record.body).ok()));
         let body = encode(&slot);

@@ -12,7 +12,7 @@ mod findings;
 mod google_federation;
 mod hosted;
 mod inputs;
-mod invocation_settings;
+mod invocation_cache;
 pub(crate) mod jobs;
 mod lifecycle;
 mod live;

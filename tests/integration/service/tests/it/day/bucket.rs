@@ -43,6 +43,8 @@ pub(super) struct Bucket {
     meter: Meter,
     /// The step that the requests are counted for.
     step: String,
+    /// When the last of that invocation's serial round trips ends.
+    busy_until: Arc<Mutex<Duration>>,
 }
 
 struct Store {
@@ -54,11 +56,27 @@ struct Store {
 
 impl Bucket {
     pub(super) fn new(time: Time, meter: Meter) -> Bucket {
-        Bucket { stores: Arc::default(), time, meter, step: String::new() }
+        Bucket {
+            stores: Arc::default(),
+            time,
+            meter,
+            step: String::new(),
+            busy_until: Arc::default(),
+        }
     }
 
     pub(super) fn used_by(&self, step: &str) -> Bucket {
-        Bucket { step: step.to_owned(), ..self.clone() }
+        Bucket { step: step.to_owned(), busy_until: Arc::default(), ..self.clone() }
+    }
+
+    /// Counts requests that begin now, unless they overlap with earlier ones.
+    fn count_serial(&self, round_trips: usize, time: Duration) {
+        let now = self.time.elapsed();
+        let mut busy_until = self.busy_until.lock().unwrap();
+        if now >= *busy_until {
+            *busy_until = now + time;
+            self.meter.add(Unit::SerialRoundTrips, &self.step, round_trips);
+        }
     }
 
     fn open(&self, path: PathBuf) -> Arc<Store> {
@@ -82,7 +100,9 @@ impl Store {
 
     async fn wait(&self, round_trips: usize) {
         let _connection = self.connections.acquire().await.unwrap();
-        self.bucket.time.sleep(LATENCY * u32::try_from(round_trips).unwrap()).await;
+        let time = LATENCY * u32::try_from(round_trips).unwrap();
+        self.bucket.count_serial(round_trips, time);
+        self.bucket.time.sleep(time).await;
     }
 
     async fn read(&self, key: &str, objects: usize, bytes: usize) {

@@ -19,6 +19,8 @@ pub(super) enum Unit {
     /// The first page of each listing.
     Listings,
     FurtherPages,
+    /// Requests to the store that each began after the one before had ended.
+    SerialRoundTrips,
     ListedKeys,
     BytesRead,
     /// The longest invocation of a step.

@@ -136,3 +136,16 @@ fn ordering_costs_a_push_at_most_six_serial_requests() {
     }
     assert!(before_apply <= 6 && after_apply <= 3, "{counts}");
 }
+
+/// The push changes one estate, which needs no approval.
+#[test]
+fn a_push_waits_for_few_requests() {
+    let counts = Team::simulate_push(size_or(6, 1));
+    assert!(counts.problems.is_empty(), "{:#?}", counts.problems);
+    let requests: usize = [Unit::StoreReads, Unit::StoreWrites, Unit::Listings]
+        .map(|unit| counts.total(unit))
+        .iter()
+        .sum();
+    let round_trips = counts.total(Unit::SerialRoundTrips);
+    assert!(requests <= 224 && round_trips <= 164, "{requests} and {round_trips}:\n{counts}");
+}

@@ -21,7 +21,7 @@ use run_control::fetch::module_installation::ModuleNetwork;
 use run_model::codes::SUPERSEDED;
 use run_model::runner::{Compute, Runner};
 use run_step::environment::function::FunctionEnvironment;
-use run_step::environment::invocation_settings;
+use run_step::environment::invocation_cache;
 use run_step::error::StepError;
 use run_worker::apply::apply_on;
 use run_worker::early_plan::plan_early_or_finally;
@@ -205,7 +205,7 @@ impl Stack {
         self.time.sleep(function.work()).await;
         let result = tokio::select! {
             biased;
-            output = invocation_settings::scope(handler) => Ok(output),
+            output = invocation_cache::scope(handler) => Ok(output),
             () = self.time.sleep(function.timeout() - function.work()) => {
                 self.meter.problem(format!("{step} times out"));
                 Err(TaskError("Sandbox.Timedout".to_owned()))

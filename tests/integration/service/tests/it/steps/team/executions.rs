@@ -19,6 +19,7 @@ use run_control::order::OrderAnswer;
 use run_model::codes::UNAVAILABLE;
 use run_model::reference::{Answer, Invocation, Mode, Outcome, RunReference};
 use run_model::runner::{Compute, Runner, StepAnswer};
+use run_step::environment::invocation_cache;
 use run_step::error::StepError;
 use run_worker::early_plan::{PlanInvocation, plan_early_or_finally};
 use serde_json::{Value, json};
@@ -169,6 +170,7 @@ impl Service {
             };
             function(&hosts).await
         };
+        let function = invocation_cache::scope(function);
         let result = self.invoke(name, subject, function).ok_or(Failure::Retried)?;
         let downtime = self.host.lock().downtime;
         result.map_err(|error| match downtime {

@@ -1,7 +1,7 @@
 //! A function reads `deployment.toml` once for each invocation.
 
 use super::{DEPLOYMENT, scene};
-use run_step::environment::invocation_settings::scope;
+use run_step::environment::invocation_cache::scope;
 
 #[tokio::test]
 async fn an_invocation_keeps_the_settings_that_it_has_read_and_the_next_one_reads_them_again() {
