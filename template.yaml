@@ -345,6 +345,8 @@ Conditions:
     Fn::Not: [{Fn::Equals: [{Ref: ApplyConcurrency}, 0]}]
   HasProtectedEstates:
     Fn::Not: [{Fn::Equals: [{Ref: ProtectedEstates}, ""]}]
+  WarmsProtectedApply:
+    Fn::And: [{Condition: HasProtectedEstates}, {Fn::Not: [{Condition: ReservesConcurrency}]}]
   HasProtectedLongRunner:
     Fn::And: [{Condition: HasProtectedEstates}, {Condition: HasLongRunner}]
   HasProtectedPlanPolicyArn:
@@ -1103,6 +1105,11 @@ Resources:
           PLUMB__STORE__S3__BUCKET_OWNER: {Ref: AWS::AccountId}
           PLUMB_API: {Fn::GetAtt: [HttpApi, ApiEndpoint]}
           PLUMB_PROTECTED_ESTATES: {Fn::If: [HasProtectedEstates, {Ref: ProtectedEstates}, {Ref: AWS::NoValue}]}
+          PLUMB_WARM_PLAN: {Ref: PlanFunction}
+          PLUMB_WARM_PROTECTED_PLAN: {Fn::If: [HasProtectedEstates, {Ref: ProtectedPlanFunction}, {Ref: AWS::NoValue}]}
+          # Warming must not take one of the few executions that ApplyConcurrency allows.
+          PLUMB_WARM_APPLY: {Fn::If: [ReservesConcurrency, {Ref: AWS::NoValue}, {Ref: ApplyFunction}]}
+          PLUMB_WARM_PROTECTED_APPLY: {Fn::If: [WarmsProtectedApply, {Ref: ProtectedApplyFunction}, {Ref: AWS::NoValue}]}
       Layers: {Fn::If: [HasGitLayerArn, [{Ref: GitLayerArn}], {Ref: AWS::NoValue}]}
 
   # Lambda joins a VPC with the function's role, and wants these for every resource. The condition keeps them from the function's code.
@@ -3276,6 +3283,37 @@ Resources:
           PLUMB_PROTECTED_PLAN_KEY: {Fn::If: [HasProtectedEstates, {Fn::GetAtt: [ProtectedPlanKey, Arn]}, {Ref: AWS::NoValue}]}
           PLUMB_LONG_RUNNER_COMPUTE_TYPE: {Ref: LongRunnerComputeType}
           PLUMB_API: {Fn::If: [HasPageAddress, {Ref: PageAddress}, {Fn::GetAtt: [HttpApi, ApiEndpoint]}]}
+          PLUMB_WARM_VALIDATE: {Ref: ValidateFunction}
+          PLUMB_WARM_PROTECTED_VALIDATE: {Fn::If: [HasProtectedEstates, {Ref: ProtectedValidateFunction}, {Ref: AWS::NoValue}]}
+          # Warming must not take one of the few executions that ApplyConcurrency allows.
+          PLUMB_WARM_APPLY: {Fn::If: [ReservesConcurrency, {Ref: AWS::NoValue}, {Ref: ApplyFunction}]}
+          PLUMB_WARM_PROTECTED_APPLY: {Fn::If: [WarmsProtectedApply, {Ref: ProtectedApplyFunction}, {Ref: AWS::NoValue}]}
+
+  # A managed policy leaves the room of the roles' inline policies to the lists of secrets and topics.
+  WarmWorkersPolicy:
+    Type: AWS::IAM::ManagedPolicy
+    Properties:
+      Path: {Fn::Sub: "/plumbline/${AWS::StackName}/"}
+      Roles: [{Ref: FetchRole}, {Ref: ReportRole}]
+      PolicyDocument:
+        Version: "2012-10-17"
+        Statement:
+          - Sid: ReadLambdaQuota
+            Effect: Allow
+            Action: [lambda:GetAccountSettings]
+            Resource: "*"
+          - Sid: WarmWorkers
+            Effect: Allow
+            Action: [lambda:InvokeFunction]
+            Resource:
+              # BEGIN GENERATED each worker !preview: - {Fn::GetAtt: [<Name>Function, Arn]}
+              - {Fn::GetAtt: [PlanFunction, Arn]}
+              - {Fn::GetAtt: [ValidateFunction, Arn]}
+              - {Fn::GetAtt: [ApplyFunction, Arn]}
+              - {Fn::If: [HasProtectedEstates, {Fn::GetAtt: [ProtectedPlanFunction, Arn]}, {Ref: AWS::NoValue}]}
+              - {Fn::If: [HasProtectedEstates, {Fn::GetAtt: [ProtectedValidateFunction, Arn]}, {Ref: AWS::NoValue}]}
+              - {Fn::If: [HasProtectedEstates, {Fn::GetAtt: [ProtectedApplyFunction, Arn]}, {Ref: AWS::NoValue}]}
+              # END GENERATED
 
   RunRole:
     Type: AWS::IAM::Role

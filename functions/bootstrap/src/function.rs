@@ -60,6 +60,7 @@ impl Function {
             scratch,
             package_room: room.map_or(PACKAGE_ROOM, |megabytes| megabytes << 20),
             package_checksums: UnpackedChecksums::default(),
+            has_room_for_warming: Arc::default(),
             store_environment: store_environment.clone(),
             clock: Arc::new(WallClock),
             random: Arc::new(SystemRandom),

@@ -15,14 +15,14 @@ pub use function::Function;
 
 use futures::FutureExt;
 use lambda_runtime::{LambdaEvent, service_fn};
-use run_model::reference::{Invocation, RunReference};
+use run_model::reference::{Invocation, RunReference, WarmInvocation};
 use run_model::runner::{Compute, Runner, StepAnswer};
 use run_step::environment::function::FunctionEnvironment;
 use run_step::environment::{built_in, invocation_cache};
 use run_step::error::StepError;
 use run_step::logging::{self, Outcome, Subject};
-use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use std::borrow::Borrow;
 use std::ffi::OsString;
 use std::panic::AssertUnwindSafe;
@@ -77,9 +77,49 @@ where
             })
         }
         _ => serve(
-            |payload: &I| Subject::for_step(name, payload.as_ref()),
-            |function, event| invoke_step(function, event, &step),
+            |payload: &WorkerEvent<I>| payload.subject(name),
+            |function, event| invoke_worker(function, event, &step),
         ),
+    }
+}
+
+#[derive(Deserialize)]
+#[serde(untagged, expecting = "expected {run} from the state machine, or {warm, lock_file}")]
+enum WorkerEvent<I> {
+    Step(I),
+    Warm(WarmInvocation),
+}
+
+impl<I: AsRef<RunReference>> WorkerEvent<I> {
+    fn subject(&self, name: &'static str) -> Subject {
+        match self {
+            WorkerEvent::Step(payload) => Subject::for_step(name, payload.as_ref()),
+            WorkerEvent::Warm(WarmInvocation { warm, .. }) => {
+                Subject { step: "warm", estate: Some(warm.0.to_string()), ..Subject::default() }
+            }
+        }
+    }
+}
+
+/// Warming has no response, and never fails: Lambda would repeat it.
+async fn invoke_worker<I, A: Borrow<StepAnswer>>(
+    function: Arc<Function>,
+    LambdaEvent { payload, context }: LambdaEvent<WorkerEvent<I>>,
+    step: &impl AsyncFn(&FunctionEnvironment, I, &Runner) -> Result<A, StepError>,
+) -> Handled<Option<A>> {
+    match payload {
+        WorkerEvent::Step(payload) => {
+            let (response, outcome) =
+                invoke_step(function, LambdaEvent { payload, context }, step).await;
+            (response.map(Some), outcome)
+        }
+        WorkerEvent::Warm(invocation) => match function.environment.warm(&invocation).await {
+            Ok(()) => (Ok(None), Outcome::success()),
+            Err(error) => {
+                let detail = logging::loggable(&error.into());
+                (Ok(None), Outcome::new("nothing_to_do").with_detail(detail))
+            }
+        },
     }
 }
 

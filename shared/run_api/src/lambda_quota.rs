@@ -2,9 +2,7 @@
 
 use super::Api;
 use crate::responses::LambdaConcurrency;
-use backends::aws::request::{AwsRequestError, AwsService};
-use bytes::Bytes;
-use serde_json::Value;
+use run_control::lambda::account_limits;
 use std::time::Duration;
 
 /// API Gateway waits 30 seconds.
@@ -27,9 +25,10 @@ impl Api<'_> {
 
     pub(super) async fn lambda_concurrency(&self) -> LambdaConcurrency {
         let unknown = |problem| LambdaConcurrency::Unknown { problem };
-        match self.account_settings().await {
-            Ok(settings) => {
-                let number = |name: &str| settings["AccountLimit"][name].as_u64();
+        let sdk = self.environment.store_environment.aws(None).await;
+        match account_limits(&sdk, &self.environment.https(LAMBDA_TIMEOUT)).await {
+            Ok(limits) => {
+                let number = |name: &str| limits[name].as_u64();
                 match (number("ConcurrentExecutions"), number("UnreservedConcurrentExecutions")) {
                     (Some(limit), Some(unreserved)) => {
                         LambdaConcurrency::Known { limit, unreserved }
@@ -39,12 +38,5 @@ impl Api<'_> {
             }
             Err(error) => unknown(error.to_string()),
         }
-    }
-
-    async fn account_settings(&self) -> Result<Value, AwsRequestError> {
-        let sdk = self.environment.store_environment.aws(None).await;
-        let lambda = AwsService::new(&sdk, "lambda", None)?;
-        let request = http::Request::get(lambda.url("/2016-08-19/account-settings"));
-        lambda.send(&self.environment.https(LAMBDA_TIMEOUT), request, Bytes::new()).await
     }
 }

@@ -29,20 +29,23 @@ pub mod tool_installation;
 
 use crate::revisions;
 use crate::shared_refs::SharedRefs;
+use crate::warming::{self, Warmer};
 use crate::{origin, usage};
 use checkout::{Checkout, Oversized};
 use dependencies::Turn;
 use engine_model::plan::options::Variables;
 use engine_model::source::{self, Source};
+use futures::future::{Either, select};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use module_installation::ModuleNetwork;
 use modules::bundle::{ArchiveLayout, Bounds, BundleFiles, Gap};
 use pinned_sources::PinnedSources;
 use run_model::changed_paths::ChangedPaths;
 use run_model::codes::UNTOUCHED;
-use run_model::deployment::DeployedEstate;
-use run_model::reference::{Answer, Invocation};
+use run_model::deployment::{DeployedEstate, Deployment};
+use run_model::reference::{Answer, Invocation, Mode};
 use run_model::run::lifecycle::Event;
+use run_model::runner::StepName;
 use run_model::source::{Commit, RunSource};
 use run_model::used_paths::UsedPaths;
 use run_step::environment::checkout_folder;
@@ -53,6 +56,7 @@ use run_step::step::{Step, step};
 use run_step::{used_paths, variables};
 use run_store::artifact;
 use run_store::keys;
+use std::pin::pin;
 use vcs::repository::Repositories;
 
 /// Fetches a run's configuration and its remote modules, checks that it is complete, and stores it
@@ -138,15 +142,61 @@ async fn work(
 async fn make_bundle(
     step: &mut Step<'_>,
     network: &ModuleNetwork,
-    Checkout { mut files, links, notes, oversized }: Checkout,
+    mut checkout: Checkout,
     pinned: &PinnedSources<'_>,
     unrelated: Option<ChangedPaths>,
 ) -> Result<Answer, StepError> {
-    let gaps = links::restore(&mut files);
-    let deployment = step.environment.deployment().await?;
-    let root = checkout_folder::unpack(step.environment, step.settings(&deployment)?, &files)?;
-    let on_disk = files.clone();
+    let environment = step.environment;
+    let gaps = links::restore(&mut checkout.files);
+    let deployment = environment.deployment().await?;
+    let root = checkout_folder::unpack(environment, step.settings(&deployment)?, &checkout.files)?;
     let unpacked = find_estate(root, &step.run.estate.0)?;
+
+    let will_plan = step.run.mode == Mode::Deploy;
+    let may_apply = will_plan && may_apply_at_once(step, &deployment)?;
+    let lock_file = warming::lock_file(&unpacked.locks);
+    let warmer = Warmer::new(environment, &step.run.estate, lock_file);
+    let warming = pin!(async {
+        if will_plan {
+            warmer.warm_next(StepName::Plan).await;
+        }
+        if may_apply {
+            warmer.warm_later(StepName::Apply).await;
+        }
+    });
+    let work =
+        Box::pin(complete_bundle(step, network, checkout, gaps, unpacked, pinned, unrelated));
+    match select(warming, work).await {
+        Either::Left(((), work)) => work.await,
+        Either::Right((answer, warming)) => {
+            // Any other answer is not followed by a plan.
+            if matches!(answer, Ok(Answer::Success { .. })) {
+                warming.await;
+            }
+            answer
+        }
+    }
+}
+
+/// Whether the run's apply can follow its plan without a wait for a person.
+fn may_apply_at_once(step: &Step<'_>, deployment: &Deployment) -> Result<bool, StepError> {
+    let policy = deployment.approvals(&step.run.estate.0);
+    let is_early = step.run.job.as_ref().is_some_and(|job| job.is_early);
+    let only_plans = is_early || step.settings(deployment)?.read_only;
+    Ok(!only_plans && (policy.by_review || !step.origin()?.needs_approval(policy)))
+}
+
+/// Adds modules and providers to the checkout that is `unpacked`, checks it, and stores it.
+async fn complete_bundle(
+    step: &mut Step<'_>,
+    network: &ModuleNetwork,
+    Checkout { mut files, links, notes, oversized }: Checkout,
+    gaps: Vec<Gap>,
+    unpacked: OpenBundle,
+    pinned: &PinnedSources<'_>,
+    unrelated: Option<ChangedPaths>,
+) -> Result<Answer, StepError> {
+    let on_disk = files.clone();
     let run_settings = step.run_settings(&unpacked).await?;
     let settings = &run_settings.estate;
     let mut install_result =

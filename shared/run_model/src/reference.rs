@@ -198,6 +198,16 @@ pub struct Invocation {
     pub run: RunReference,
 }
 
+/// Asks a worker to unpack providers from the deployment's mirror, and to do nothing else.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct WarmInvocation {
+    /// The estate that will need them.
+    pub warm: EstateReference,
+    /// The text of a dependency lock file.
+    pub lock_file: String,
+}
+
 impl AsRef<RunReference> for Invocation {
     fn as_ref(&self) -> &RunReference {
         &self.run

@@ -66,6 +66,9 @@ pub struct Rendering {
     /// When a signed plan stops waiting, in seconds since the epoch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waits_until: Option<i64>,
+    /// The providers of a signed plan, as a lock file. It serves only to warm workers.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub lock_file: String,
 }
 
 /// A withdrawn rendering is stored as `null`.
@@ -102,6 +105,7 @@ impl Rendering {
             reviewable: None,
             on_board: None,
             waits_until: None,
+            lock_file: String::new(),
         }
     }
 
@@ -157,15 +161,15 @@ impl RunStates {
         first.flatten().ok_or_else(|| RunStateError::Contended { run: run.clone() })
     }
 
-    /// Changes or withdraws a run's rendering, if it has one.
+    /// Changes or withdraws a run's rendering, if it has one. Returns the result.
     pub async fn change_rendering(
         &self,
         estate: &EstateReference,
         run: &RunId,
         change: impl Fn(&mut Option<Rendering>) + Send + Sync,
-    ) -> Result<(), RunStateError> {
+    ) -> Result<Option<Rendering>, RunStateError> {
         let change = |stored: &mut Option<Option<Rendering>>| stored.iter_mut().for_each(&change);
-        self.change_document(&keys::rendering(estate, run)?, change).await.map(drop)
+        Ok(self.change_document(&keys::rendering(estate, run)?, change).await?.flatten())
     }
 
     /// Reads a run's state and passes it through [`RunStates::with_rendering`].

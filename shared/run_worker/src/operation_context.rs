@@ -21,7 +21,6 @@ use run_step::environment::function::{
     FunctionEnvironment, FunctionEnvironmentError, OpenBundle, PARALLELISM_VARIABLE,
 };
 use run_step::environment::provider_cache::ProviderUse;
-use run_step::environment::provider_mirror::{self, PackageFolder};
 use run_step::environment::stack_region;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
@@ -44,14 +43,7 @@ pub(crate) async fn context_for(
     let name = name_of_records(estate, bundle, inputs)?;
     check_protection(function, estate, &name, stores).await?;
     let project = function.project()?;
-    let folder = PackageFolder {
-        root: function.package_root(),
-        room: function.package_room,
-        checksums: function.package_checksums.clone(),
-    };
-    let mirror = function.provider_mirror(used_for.mode()).await?;
-    let runs = function.run_states().await?;
-    let packages = provider_mirror::install(&*mirror, runs.store(), &bundle.locks, &folder).await?;
+    let packages = function.unpack_providers(used_for.mode(), &bundle.locks).await?;
     let timeouts = PluginTimeouts::default();
     let variables = inputs.provider_environment();
     let host = PluginHost::new(function.watchdog.clone(), variables, timeouts)

@@ -374,6 +374,7 @@ fn environments(
         scratch: local.scratch().join(scratch),
         package_room: u64::MAX,
         package_checksums: package_checksums.clone(),
+        has_room_for_warming: Arc::default(),
         store_environment: store_environment.clone(),
         clock: clock.clone(),
         random: random.clone(),

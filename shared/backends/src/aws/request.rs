@@ -161,6 +161,23 @@ impl<'a> AwsService<'a> {
         }
     }
 
+    /// Signs and sends a request that is not worth a retry.
+    pub async fn send_once(
+        &self,
+        https: &dyn Https,
+        request: http::request::Builder,
+        body: Bytes,
+    ) -> Result<(), AwsRequestError> {
+        let mut request = request.body(body).map_err(AwsRequestError::invalid)?;
+        self.sign(&mut request, SigningSettings::default()).await?;
+        let response = https.send(request, ANSWER).await?;
+        if response.status().is_success() {
+            return Ok(());
+        }
+        let status = response.status().as_u16();
+        Err(AwsRequestError::Refused { status, code: error_code(&response) })
+    }
+
     fn log_failure(&self, request: &Request<Bytes>, response: &Response<Bytes>, code: &str) {
         // A JSON service names the operation in a header, and a REST service by method and path.
         let target = header(request.headers(), "x-amz-target");

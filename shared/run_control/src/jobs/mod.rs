@@ -10,6 +10,7 @@ use crate::order::client::{BoardClient, job_reference, planning_sender};
 use crate::order::describing::describe;
 use crate::render::{RenderInvocation, planned, render, signed};
 use crate::shared_refs::SharedRefs;
+use crate::warming::Warmer;
 use crate::{report, usage};
 use aws_config::SdkConfig;
 use run_model::board::{Board, Job, News, PlanDigest, Task, Tick, View};
@@ -19,6 +20,7 @@ use run_model::origin::{Admission, Origin};
 use run_model::placement::Placement;
 use run_model::reference::{Answer, Invocation, Outcome, RunReference};
 use run_model::run::lifecycle::{Event, Turn};
+use run_model::runner::StepName;
 use run_model::status::Status;
 use run_step::environment::function::FunctionEnvironment;
 use run_step::error::StepError;
@@ -294,7 +296,10 @@ impl<'a> Jobs<'a> {
         if is_new {
             return Ok(JobAnswer::Apply { run });
         }
-        match self.states.handle(estate, id, &Event::Placed(Turn::Admitted)).await {
+        let warmer = Warmer::new(self.services.environment, estate, rendering.lock_file);
+        let placing = self.states.handle(estate, id, &Event::Placed(Turn::Admitted));
+        let (placed, ()) = futures::join!(placing, warmer.warm_later(StepName::Apply));
+        match placed {
             Ok(_) | Err(RunStateError::Ended { .. }) => Ok(JobAnswer::Validate { run }),
             Err(error) => Err(error.into()),
         }
@@ -344,11 +349,15 @@ impl<'a> Jobs<'a> {
             let ask = |stored: &mut Option<Rendering>| {
                 stored.iter_mut().for_each(|rendering| rendering.needs_approval = true);
             };
-            self.states.change_rendering(estate, id, ask).await?;
+            let rendering = self.states.change_rendering(estate, id, ask).await?;
             let state = self.states.with_rendering(placed).await?;
             let recipients = async |state| outbox.recipients(sdk, &state).await;
             let reported = Box::pin(report::notify(environment, state, api, recipients)).await?;
             self.failures.extend(reported.failures);
+            if let Some(rendering) = rendering {
+                let warmer = Warmer::new(environment, estate, rendering.lock_file);
+                warmer.warm_later(StepName::Validate).await;
+            }
             return Ok(JobAnswer::AwaitsApproval { run: run.clone() });
         }
         if let Some(other) = &placed.progress.waiting_for {

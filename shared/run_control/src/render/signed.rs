@@ -7,6 +7,7 @@ use super::{automatic_revert, new_path, plan_facts, record, rendering, review};
 use crate::order::describing;
 use crate::origin::hold_by_commands;
 use crate::review::{Contributions, RenderedPlan, early};
+use crate::warming;
 use backends::RunError;
 use engine_model::hiding::Masks;
 use engine_model::plan::changes::Action;
@@ -14,6 +15,7 @@ use engine_model::saved_plan::{
     PlanVerifier, PlannedCommands, PlannedCommit, SavedPlan, UnverifiedPlan,
 };
 use engine_model::verdict::RejectCode;
+use providers::install::{Locks, ProviderLock, VersionConstraints};
 use run_model::board::{self, Kind, News, PlanDigest, View};
 use run_model::estate_record::EstateRecord;
 use run_model::hold::{HoldReason, HoldReasons};
@@ -216,7 +218,19 @@ async fn signed_rendering(
         rendering(step, plan, masks, ownership)
     );
     recorded?;
-    Ok(Rendering { plan: Some(reference), serial: Some(plan.serial), ..rendering? })
+    let lock_file = warming::lock_file(&locks_of(plan));
+    Ok(Rendering { plan: Some(reference), serial: Some(plan.serial), lock_file, ..rendering? })
+}
+
+fn locks_of(plan: &SavedPlan) -> Locks {
+    let mut locks = Locks::default();
+    for (provider, locked) in &plan.providers {
+        let Ok(version) = locked.version.parse() else { continue };
+        let hashes = locked.hashes.iter().filter_map(|hash| hash.parse().ok()).collect();
+        let constraints = VersionConstraints::default();
+        locks.0.insert(provider.clone(), ProviderLock { version, constraints, hashes });
+    }
+    locks
 }
 
 /// The causes of a hold that only the plan shows.

@@ -43,6 +43,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::OnceCell;
 
 /// The address of the deployment's API.
 pub const API_VARIABLE: &str = "PLUMB_API";
@@ -73,6 +74,8 @@ pub struct FunctionEnvironment {
     pub package_room: u64,
     /// The checksums of those packages that earlier invocations have verified.
     pub package_checksums: UnpackedChecksums,
+    /// Whether Lambda's quota lets this process warm workers, once it has asked.
+    pub has_room_for_warming: Arc<OnceCell<bool>>,
     /// Clients of clouds and clusters.
     pub store_environment: Arc<dyn StoreEnvironment>,
     pub clock: Arc<dyn Clock>,

@@ -346,6 +346,8 @@ def unattended(scene, estate):
     run, sha = scene.pushed(estate, ONE % 1)
     scene.wait(estate, run, "applied")
     assert not scene.cloud.has_asked(run)
+    warmed = logs.logged(scene, logs.OUTCOME, step="warm", estate=estate)
+    assert [event["answer"] for event in warmed] == ["success", "success"], warmed
     run, again = scene.pushed(estate, ONE % 1 + "# A comment.\n")
     scene.wait(estate, run, "nothing_to_do")
     assert scene.reported(again, estate, "success") == "No changes"

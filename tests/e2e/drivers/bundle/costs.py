@@ -17,7 +17,9 @@ SIZES = (10, 100)
 ESTATES = [f"e{number:03}" for number in range(max(SIZES))]
 CHANGED = ESTATES[0]
 CONFIGURATION = 'resource "terraform_data" "it" {\n  count = 200\n  input = count.index < 20 ? %d : 0\n}\n'
-# Seconds for one invocation. The other functions take SECONDS_TO_START, and SECONDS_PER_REQUEST for each request to AWS.
+# Workers are warmed only for an estate that locks a provider. Without a checksum, this one needs no package.
+LOCK = 'provider "registry.terraform.io/hashicorp/time" {\n  version = "0.13.1"\n}\n'
+# Seconds for one invocation. Warming a warm worker and the other functions take SECONDS_TO_START, and SECONDS_PER_REQUEST for each request to AWS.
 SECONDS = {"Preview": 15, "Plan": 15, "Validate": 10, "Apply": 60}
 SECONDS_TO_START, SECONDS_PER_REQUEST = 0.1, 0.025
 FIXED = 3.72
@@ -100,6 +102,11 @@ class Counted(Scene):
             if action == "invocation":
                 counts["Invocations"] += 1
                 seconds = SECONDS.get(function[1], SECONDS_TO_START)
+            elif action == "lambda:InvokeFunction":
+                # The worker's own line counts the invocation, as if it were a step.
+                worker = re.search(r"-(\w+)Function", resource)[1]
+                counts["GB-seconds"] += (SECONDS_TO_START - SECONDS[worker]) * self.gigabytes[worker]
+                seconds = SECONDS_PER_REQUEST
             else:
                 counts.update(column for prefix, column in COLUMNS.items() if action.startswith(prefix))
                 seconds = 0 if function[1] in SECONDS else SECONDS_PER_REQUEST
@@ -146,7 +153,7 @@ def run(programs, folder):
     for schedule in ("DriftSchedule", "EstateSchedules"):
         client("scheduler").delete_schedule(Name=cloud.resources[schedule])
     scene.github.commit({"plumb.toml": "".join(f'[estates.{name}]\ndirectory = "{name}"\n' for name in ESTATES),
-                         **{f"{name}/main.tf": "" for name in ESTATES}})
+                         **{f"{name}/main.tf": "" for name in ESTATES}, f"{CHANGED}/.terraform.lock.hcl": LOCK})
     scene.count(scene.merge)
     measured = {size: measure(scene, size) for size in SIZES}
     assert not scene.github.mistakes, scene.github.mistakes

@@ -13,6 +13,9 @@ FULL = 1000
 MEGABYTES = collections.defaultdict(lambda: 3008, Api=1769, Fetch=2048)
 # The steps that sign or verify a plan. The simulation does that without KMS.
 SIGNING = ("Plan deploy", "Report render", "Validate deploy", "Apply deploy")
+# The simulated estates have no provider. Real ones warm `plan` after these fetches, and `validate` and `apply` for each validation.
+WARMINGS = {"Fetch deploy": 1, "Validate deploy": 2}
+WARMING_SECONDS = 0.1
 HOST_LIMITS = {
     "requests in an hour": 5000,
     "requests at once": 100,
@@ -28,12 +31,13 @@ def billed(counts: Counts) -> dict[str, float]:
     def total(*units: str) -> int:
         return sum(counts[unit].total() for unit in units)
 
-    times = counts["Milliseconds"].items()
+    warmings = sum(counts["Invocations"][step] * workers for step, workers in WARMINGS.items())
+    times = [*counts["Milliseconds"].items(), ("Worker", warmings * WARMING_SECONDS * 1000)]
     return {
         "Executions": total("Executions"),
         # Step Functions also charges for the start and the end.
         "Transitions": total("Transitions") + 2 * total("Executions"),
-        "Invocations": total("Invocations"),
+        "Invocations": total("Invocations") + warmings,
         "GB-seconds": sum(time / 1000 * MEGABYTES[step.split()[0]] / 1024 for step, time in times),
         "S3 reads": total("StoreReads"),
         "S3 writes and lists": total("StoreWrites", "Listings", "FurtherPages"),

@@ -54,6 +54,21 @@ fn the_api_gets_its_reserved_concurrency_and_knows_of_it() {
 }
 
 #[test]
+fn an_apply_function_with_limited_concurrency_is_not_warmed() {
+    let stack = Stack::with_values(&[("ProtectedEstates", "prod-*")]);
+    let limited = Stack::with_values(&[("ProtectedEstates", "prod-*"), ("ApplyConcurrency", "2")]);
+    for function in ["FetchFunction", "ReportFunction"] {
+        for variable in ["PLUMB_WARM_APPLY", "PLUMB_WARM_PROTECTED_APPLY"] {
+            let is_set = |stack: &Stack| {
+                stack.resources[function]["Properties"]["Environment"]["Variables"][variable]
+                    .is_string()
+            };
+            assert!(is_set(&stack) && !is_set(&limited), "{function}: {variable}");
+        }
+    }
+}
+
+#[test]
 fn an_imported_bucket_and_keys_are_not_replaced_by_the_update_that_follows() {
     let stack = super::template();
     let retained = super::read_template("templates/retained.yaml");

@@ -123,6 +123,7 @@ pub(crate) fn scene(deployment: &str) -> Scene {
         scratch: root.join("scratch"),
         package_room: 1 << 20,
         package_checksums: UnpackedChecksums::default(),
+        has_room_for_warming: Arc::default(),
         store_environment: Arc::new(Nowhere),
         clock: Arc::new(SetClock::at(1_000_000)),
         random: Arc::new(Counter::default()),

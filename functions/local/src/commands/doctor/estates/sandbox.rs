@@ -85,6 +85,7 @@ impl<'a> Sandbox<'a> {
             scratch,
             package_room: u64::MAX,
             package_checksums: UnpackedChecksums::default(),
+            has_room_for_warming: Arc::default(),
             store_environment,
             clock: session.clock.clone(),
             random: session.random.clone(),

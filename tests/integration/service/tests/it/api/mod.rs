@@ -159,6 +159,7 @@ async fn scene() -> Scene {
         scratch: folder.path().join("scratch"),
         package_room: 0,
         package_checksums: UnpackedChecksums::default(),
+        has_room_for_warming: Arc::default(),
         store_environment: Arc::new(Nowhere),
         clock: clock.clone(),
         random: Arc::new(Counter::default()),

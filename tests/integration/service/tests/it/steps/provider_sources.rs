@@ -1,6 +1,7 @@
 //! `fetch` mirrors providers from the sources that the deployment allows.
 
 mod parts;
+mod warming;
 
 use super::hosted::Hosted;
 use super::{DEPLOYMENT, PLUMB, Scene, scene, success};
