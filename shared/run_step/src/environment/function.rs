@@ -2,7 +2,7 @@
 //! deployment's environment and a source archive. All functions share this one path, so that they
 //! cannot differ.
 
-use super::invocation_settings;
+use super::invocation_cache;
 use super::local::{Handover, LocalDeployment};
 use super::provider_mirror::{MirrorError, UnpackedChecksums};
 use super::step_folder::StepFolder;
@@ -43,6 +43,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::OnceCell;
 
 /// The address of the deployment's API.
 pub const API_VARIABLE: &str = "PLUMB_API";
@@ -75,6 +76,8 @@ pub struct FunctionEnvironment {
     pub package_room: u64,
     /// The checksums of those packages that earlier invocations have verified.
     pub package_checksums: UnpackedChecksums,
+    /// Whether Lambda's quota lets this process warm workers, once it has asked.
+    pub has_room_for_warming: Arc<OnceCell<bool>>,
     /// Clients of clouds and clusters.
     pub store_environment: Arc<dyn StoreEnvironment>,
     pub clock: Arc<dyn Clock>,
@@ -279,7 +282,8 @@ impl FunctionEnvironment {
     /// If the store cannot be opened.
     pub async fn run_states(&self) -> Result<RunStates, FunctionEnvironmentError> {
         let store = self.deployment_stores(&self.project()?).runs().await?;
-        Ok(RunStates::new(store, self.clock.clone(), self.random.clone()))
+        let states = RunStates::new(store, self.clock.clone(), self.random.clone());
+        Ok(states.with_copies(invocation_cache::current().runs))
     }
 
     /// The location of a key in the store of runs, as the state machine reads it.
@@ -326,7 +330,7 @@ impl FunctionEnvironment {
     /// # Errors
     /// If the settings are missing or invalid.
     pub async fn deployment(&self) -> Result<Arc<Deployment>, FunctionEnvironmentError> {
-        let settings = invocation_settings::current();
+        let settings = invocation_cache::current().settings;
         settings.get_or_try_init(|| self.read_deployment()).await.cloned()
     }
 
