@@ -8,7 +8,7 @@ use crate::whole_file::{self, Readers};
 use backends::error::sentence;
 use language::version::Version;
 use run_step::environment::local::LocalDeployment;
-use run_store::stack_release::{StackRelease, THIS_RELEASE};
+use run_store::stack_release::{ID_PREFIX, StackRelease, THIS_RELEASE};
 use run_store::stores::DeploymentStores;
 use std::io;
 use std::path::PathBuf;
@@ -33,11 +33,15 @@ pub(crate) async fn check_stack(stores: &DeploymentStores<'_>) -> Result<(), Can
             let fix = format!("Run this command with plumb {release}.");
             (format!("release {release}"), fix)
         }
-        Ok(StackRelease::Unnamed) => (
-            "an earlier release".to_owned(),
-            "Upgrade the stack first, or change the settings as the docs of its release say."
-                .to_owned(),
-        ),
+        Ok(StackRelease::Unnamed) => {
+            return Err(CannotValidate {
+                problem: "The stack's bucket policy names no release in its Id.".to_owned(),
+                fix: format!(
+                    "Upgrade the stack first if it runs 0.1.5 or earlier. If it runs {THIS_RELEASE} \
+                     and the policy was edited, set the Id to \"{ID_PREFIX}{THIS_RELEASE}\" again."
+                ),
+            });
+        }
         Err(error) => {
             return Err(CannotValidate {
                 problem: "The stack's release is unknown.".to_owned(),

@@ -13,14 +13,16 @@ pub const ID_PREFIX: &str = "plumbline-";
 pub enum StackRelease {
     /// No stack has written the policy. The bucket may be that of a deleted stack.
     NoStack,
-    /// The stack is of a release that did not store its name.
+    /// The stack is of a release that did not store its name, or someone has changed the `Id`.
     Unnamed,
     Named(String),
 }
 
 impl StackRelease {
     pub fn from_bucket_policy(policy: &Value) -> StackRelease {
-        if let Some(release) = policy["Id"].as_str().and_then(|id| id.strip_prefix(ID_PREFIX)) {
+        if let Some(release) = policy["Id"].as_str().and_then(|id| id.strip_prefix(ID_PREFIX))
+            && release.starts_with(|first: char| first.is_ascii_digit())
+        {
             return StackRelease::Named(release.to_owned());
         }
         let mut statements = policy["Statement"].as_array().into_iter().flatten();

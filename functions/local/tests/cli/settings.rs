@@ -250,8 +250,10 @@ fn a_newer_plumb_pushes_once_the_stack_is_upgraded_or_deleted() {
     let server = stack();
     let scene = clone_of(&server);
     edit(&scene, COPY, &named("second"));
-    set_policy(&server, None);
-    scene.run(PUSH).assert_refused("Upgrade the stack first");
+    for id in [None, Some("plumbline-bucket-policy")] {
+        set_policy(&server, id);
+        scene.run(PUSH).assert_refused("Upgrade the stack first");
+    }
     assert_eq!(server.get(OBJECT).unwrap(), named("first"));
 
     let template = include_str!("../../../../template.yaml");
@@ -262,6 +264,15 @@ fn a_newer_plumb_pushes_once_the_stack_is_upgraded_or_deleted() {
     server.unset("policy");
     scene.write(COPY, named("third").as_bytes());
     scene.succeed(PUSH);
+}
+
+#[test]
+fn an_empty_copy_is_not_pushed() {
+    let server = stack();
+    let scene = clone_of(&server);
+    edit(&scene, COPY, "\n");
+    scene.run(PUSH).assert_refused("is empty");
+    assert_eq!(server.get(OBJECT).unwrap(), named("first"));
 }
 
 #[test]

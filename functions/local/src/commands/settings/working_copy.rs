@@ -49,6 +49,11 @@ impl WorkingCopy {
         if let Err(error) = deployment_file::parse(&content) {
             return Err(Failure::error("Invalid deployment.toml", format!("In {self}: {error}")));
         }
+        if content.trim_ascii().is_empty() {
+            let pull = live.command("settings pull");
+            let detail = format!("{self} is empty, which would remove every estate. Run {pull}.");
+            return Err(Failure::error("Invalid deployment.toml", detail));
+        }
         Ok(content)
     }
 
