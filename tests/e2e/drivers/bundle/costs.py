@@ -28,6 +28,8 @@ CHECKS_A_MONTH = 30 * 24 * 12
 A_MONTH = {"Push, applied": 20, "Push to a pull request": 50, "Drift check": 30}
 COLUMNS = {"s3:Get": "S3 reads", "s3:Put": "S3 writes and lists", "s3:List": "S3 writes and lists",
            "kms:": "KMS and secrets", "secretsmanager:": "KMS and secrets"}
+# The emulator authorizes S3's use of the key for each object. With a bucket key, AWS bills about one such request for each invocation.
+UNCOUNTED = ("response", "kms:Decrypt", "kms:GenerateDataKey")
 
 
 class Counted(Scene):
@@ -97,7 +99,7 @@ class Counted(Scene):
         for line in log.read_text().splitlines():
             _, caller, action, resource = line.split(" ", 3)
             function = re.search(r"-(\w+)Role-", caller)
-            if not function or function[1] not in self.gigabytes or "~probe/" in resource or action == "response":
+            if not function or function[1] not in self.gigabytes or "~probe/" in resource or action in UNCOUNTED:
                 continue
             if action == "invocation":
                 counts["Invocations"] += 1
