@@ -1168,7 +1168,7 @@ components:
           pattern: "^[A-Za-z0-9._-]{1,128}$"
           description: An idempotency key. Repeating a request with the same key returns the same run
         destroy: {type: boolean, default: false, description: Requires the destroy action}
-        refresh_only: {type: boolean, default: false, description: Requires the refresh action}
+        refresh_only: {type: boolean, default: false, description: "Requires the refresh action. Without a source, it implies at_applied_commit"}
         targets: {type: array, minItems: 1, items: {type: string}, description: Addresses of resources or modules; requires the target action}
         replace: {type: array, items: {type: string}, description: Addresses of instances; requires the replace action}
         variables:

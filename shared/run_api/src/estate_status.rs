@@ -234,7 +234,7 @@ pub(crate) fn hold_notice(
 ) -> Option<HoldNotice> {
     let settings = deployment.estate(&estate.0).ok();
     let branch = settings.filter(|table| table.repository.is_some()).map(|table| &*table.branch);
-    let has_webhooks = shown.has_webhooks;
-    let held = HeldEstate { name: estate, branch, has_webhooks, rolled_back: &shown.rolled_back };
+    let follows_revert = shown.follows_revert;
+    let held = HeldEstate { name: estate, branch, follows_revert, rolled_back: &shown.rolled_back };
     HoldNotice::new(&shown.hold, held)
 }

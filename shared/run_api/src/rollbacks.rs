@@ -9,7 +9,7 @@ use crate::{Api, ApiRequest, ApiResponse};
 use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_control::order::{Graph, place};
-use run_model::board::{Board, Kind, News, Request, View};
+use run_model::board::{Board, Kind, News, Request, ValueChanges, View};
 use run_model::branch_log::BranchLog;
 use run_model::carried::History;
 use run_model::deployment::Action;
@@ -250,10 +250,7 @@ impl Rollbacks<'_> {
                     };
                     let open = before.estate(name).map(|facts| facts.runs).unwrap_or_default();
                     let mut undoes = changes.lines();
-                    undoes.extend(run.restores.iter().map(|(name, value)| match value {
-                        Some(value) => format!("The release of {name}, back to {value}"),
-                        None => format!("The release of {name}, back to no released value"),
-                    }));
+                    undoes.extend(restored_lines(board, name, &run.restores));
                     if after.board().has_forgotten_values(name, &trial(name)) {
                         undoes.push(FORGOTTEN_VALUES.to_owned());
                     }
@@ -320,6 +317,21 @@ impl Histories {
         }
         news
     }
+}
+
+fn restored_lines(board: &Board, estate: &EstateReference, values: &ValueChanges) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (name, value) in values {
+        let shown = value.as_deref().unwrap_or("no released value");
+        lines.push(format!("The release of {name}, back to {shown}"));
+        if value.is_some() && board.was_taken_back(estate, name, shown) {
+            lines.push(format!(
+                "Warning: {shown} was taken back after its release. If it is bad, revert the \
+                 commits instead of rolling back, which keeps the present value."
+            ));
+        }
+    }
+    lines
 }
 
 /// The full hash of the commit with this hash or prefix.

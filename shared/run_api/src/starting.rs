@@ -71,10 +71,15 @@ impl Api<'_> {
         }
         let run = self.run_of_request(request, &estate, body.request.as_deref())?;
         let source = self.source(request, &estate, &body, &options).await?;
+        // A refresh of the head would write the outputs of changes that are not applied.
+        let is_plain_refresh = options.refresh_only
+            && matches!(source, RunSource::Revision(_))
+            && body.commit.is_none()
+            && body.reference.is_none();
         let mut origin = self.new_origin(run, estate, kind, source, principal);
         origin.authors = body.authors;
         origin.options = options;
-        origin.wants_applied_commit = body.at_applied_commit;
+        origin.wants_applied_commit = body.at_applied_commit || is_plain_refresh;
         let state = self.begin(origin, principal, &actions).await?;
         Ok(started_response(request, "", &state))
     }

@@ -221,8 +221,8 @@ impl fmt::Display for HoldReason {
                 "This plan includes {push}, whose run was declined or cancelled, or was stopped."
             ),
             HoldReason::DropsRollback => f.write_str(
-                "A rollback was requested and has not been applied. This plan takes its place, and \
-                 may keep what it was to undo.",
+                "A rollback was requested and has not been applied, and this plan may keep what it \
+                 was to undo.",
             ),
             HoldReason::UndoesRelease => {
                 f.write_str("A rollback restores the values from before a release.")

@@ -28,8 +28,8 @@ pub struct HeldEstate<'a> {
     pub name: &'a EstateReference,
     /// `None` if it takes only uploads.
     pub branch: Option<&'a str>,
-    /// Whether a push starts a run by itself.
-    pub has_webhooks: bool,
+    /// Whether a revert starts a run by itself.
+    pub follows_revert: bool,
     /// The commits that a rollback has undone, if they are known.
     pub rolled_back: &'a [String],
 }
@@ -87,7 +87,7 @@ fn exit(reasons: &HoldReasons, estate: HeldEstate<'_>) -> String {
         }
         return format!("To end the hold, approve a run of {branch}. To start one, run {submit}.");
     };
-    if estate.has_webhooks {
+    if estate.follows_revert {
         format!(
             "To end the hold, revert {unwanted} on {branch}. To apply the {adjective} change \
              instead, run {submit} and approve its plan."

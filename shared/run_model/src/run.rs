@@ -158,8 +158,9 @@ impl Run {
     /// the place of a push's run.
     pub fn follows_from_its_commit(&self) -> bool {
         let changes = self.request.changes.as_ref();
-        let replaces_push =
-            changes.is_some_and(|own| own.release.is_some() && !own.applies.listed.is_empty());
+        let replaces_push = changes.is_some_and(|own| {
+            own.release.is_some() && (own.follows_outputs || !own.applies.listed.is_empty())
+        });
         self.kind().plans_and_applies()
             && self.request.options.is_empty()
             && (self.request.requester().is_none() || replaces_push)

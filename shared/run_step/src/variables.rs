@@ -133,12 +133,12 @@ pub fn check_requested(options: &RunOptions, module: &Module) -> Diagnostics {
     refusals.collect()
 }
 
-/// Refuses the released values that a run cannot use. A variable need not be declared, because a
-/// commit may remove it, or be from before it.
+/// Refuses the released values that a run cannot use. A variable that is not declared is an error
+/// only in a new release, because a commit may remove it, or be from before it.
 pub fn check_released(released: &ReleasedValues, module: &Module) -> Diagnostics {
     let refusals = released.values.keys().filter_map(|name| {
         let problem = match module.variables.get(name.as_str()) {
-            None if released.new.contains(name) => return Some(unused_release_warning(name)),
+            None if released.new.contains(name) => "the root module does not declare it",
             Some(variable) if variable.sensitive || variable.ephemeral => {
                 "it is sensitive, and a release is not secret. The value was stored, so rotate it, \
                  and set the new one from a secret in deployment.toml"
@@ -155,14 +155,6 @@ pub fn check_released(released: &ReleasedValues, module: &Module) -> Diagnostics
         Some(Diagnostic::error("A release cannot set this variable", detail))
     });
     refusals.collect()
-}
-
-fn unused_release_warning(name: &str) -> Diagnostic {
-    let detail = format!(
-        "A release sets the variable \"{name}\", but the root module does not declare it. The \
-         estate keeps the value for a commit that does."
-    );
-    Diagnostic::warning("A released value is not used", detail)
 }
 
 /// The error if this secret cannot be assigned to the variable.

@@ -58,8 +58,8 @@ pub struct ShownEstate {
     pub status: Option<EstateStatus>,
     /// The commits of its branch that a rollback holds back.
     pub rolled_back: Vec<String>,
-    /// Whether a push starts a run by itself.
-    pub has_webhooks: bool,
+    /// Whether a revert starts a run by itself.
+    pub follows_revert: bool,
     /// The commits that it had before its applied one, newest first.
     pub earlier_commits: Vec<AppliedCommit>,
 }
@@ -72,7 +72,7 @@ impl ShownEstate {
         shown.status = Some(estate.status);
         shown.hold = hold_reasons::of_estate(view, deployment, name);
         shown.hold.extend(record.predecessor.clone().map(HoldReason::Renamed));
-        shown.has_webhooks = view.board().settings_of(name).is_some_and(|own| own.has_webhooks);
+        shown.follows_revert = view.board().follows_revert(name);
         shown.rolled_back = view.board().rolled_back(name).into_iter().map(str::to_owned).collect();
         shown.standing.behind = history.behind();
         shown.standing.released = view.board().applied_values(name);

@@ -111,8 +111,8 @@ pub fn hold_of_plan(state: &Run) -> Option<HoldNotice> {
     let reasons = origin.hold.iter().chain(origin.overruled_hold.iter()).cloned().collect();
     let branch = origin.source.branch();
     // Only a webhook starts a run that no person has requested.
-    let has_webhooks = !matches!(origin.author, Author::Principal(_));
-    let estate = HeldEstate { name: &state.estate, branch, has_webhooks, rolled_back: &[] };
+    let follows_revert = !matches!(origin.author, Author::Principal(_));
+    let estate = HeldEstate { name: &state.estate, branch, follows_revert, rolled_back: &[] };
     HoldNotice::new(&reasons, estate)
 }
 

@@ -30,7 +30,10 @@ pub(super) fn reported_commit<'s>(hosts: &RepositoryHosts, state: &'s Run) -> Op
 
 /// Such a run says nothing about its commit, whose pull request keeps the record of its own apply.
 pub(super) fn is_only_release(state: &Run) -> bool {
-    state.kind().applies() && headline::subject(&state.request) == Subject::Release
+    let follows_outputs = state.request.changes.as_ref().is_some_and(|own| own.follows_outputs);
+    state.kind().applies()
+        && headline::subject(&state.request) == Subject::Release
+        && !follows_outputs
 }
 
 /// Whether statuses and comments can be posted to the repository. False if it is configured with

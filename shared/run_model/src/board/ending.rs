@@ -136,6 +136,7 @@ fn succeed(board: &mut Board, index: EstateIndex, run: &Run, target: Option<Tick
     let own = pushes.filter(|push| Some(&push.commit) == run.position.commit.as_ref());
     let own: Vec<Tick> = own.map(|push| push.at).collect();
     let is_rollback = board.estates[index].lacks_rollback();
+    let drops_rollback = board.dropped_rollback(index, run.position.push).is_some();
     let release = apply_releases(board, index, run);
     // A rollback of only values holds no push back.
     let holds_back = board.has_between(index, run.position.push, board.clock);
@@ -164,6 +165,8 @@ fn succeed(board: &mut Board, index: EstateIndex, run: &Run, target: Option<Tick
     note_applied_values(estate, earlier_release);
     estate.touched = board.clock;
     estate.is_restored &= !run.is_applying();
+    let was_dropped = estate.has_dropped_rollback && !run.is_requested();
+    estate.has_dropped_rollback = (drops_rollback || was_dropped) && !run.is_applying();
     // Outputs that have changed since the plan began are still to be applied.
     estate.follows.retain(|_, followed| followed.since > run.plan_job);
     if target.is_some() {

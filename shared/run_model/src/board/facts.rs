@@ -166,6 +166,10 @@ pub(super) struct Estate {
     pub(super) held_until: Tick,
     /// Whether its next plan with changes needs a person.
     pub(super) is_restored: bool,
+    /// Whether a run without changes has taken the place of a rollback, so that no person has seen
+    /// that yet.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_dropped_rollback: bool,
     /// Whether its releases need a person, because it has been rolled back.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_after_rollback: bool,

@@ -79,6 +79,7 @@ impl<'b> Rules<'b> {
             (Reason::RevertBringsChange, is_revert && !changes.is_empty()),
             (Reason::SkipsStages, is_upload && !place.earlier_stages.is_empty()),
             (Reason::Restored, facts.is_restored),
+            (Reason::DropsRollback, facts.has_dropped_rollback && run.kind == Kind::Full),
             (Reason::OwnApproval, facts.settings.has_own_approval && has_turn && !is_revert),
         ] {
             if holds {

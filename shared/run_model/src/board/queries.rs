@@ -1,6 +1,6 @@
 //! Facts of the board that the functions need besides the statuses.
 
-use super::facts::Board;
+use super::facts::{Board, Position, Push};
 use super::jobs::Job;
 use super::news::EstateSettings;
 use super::statuses::{Change, EstateStatus, RunStatus, View};
@@ -109,6 +109,15 @@ impl Board {
         undone.map(|push| push.commit.as_str()).collect()
     }
 
+    /// Whether reverting an estate's unapplied pushes starts a run. If they were not known to concern
+    /// it, their revert is not either, and leaves a rollback in place.
+    pub fn follows_revert(&self, name: &EstateReference) -> bool {
+        let Some((index, _, estate)) = self.estates.get_full(name) else { return false };
+        let is_known = |push: &Push| push.known.contains(index);
+        let ends = |pin: &Position| self.between(index, pin.push, self.clock).any(is_known);
+        estate.settings.has_webhooks && estate.pin.as_ref().is_none_or(ends)
+    }
+
     /// Whether a person has declined the last push up to a commit that concerns an estate.
     pub fn was_declined(&self, name: &EstateReference, commit: &str) -> bool {
         let push = self.last_concern(name, self.push_of(name, commit).unwrap_or_default());
@@ -207,7 +216,9 @@ impl<'b> View<'b> {
         if changes.first().is_some_and(|oldest| *oldest <= estate.held_until) {
             reasons.push(Reason::OpenChange);
         }
-        if self.board.dropped_rollback(index, self.board.clock).is_some() {
+        if estate.has_dropped_rollback
+            || self.board.dropped_rollback(index, self.board.clock).is_some()
+        {
             reasons.push(Reason::DropsRollback);
         }
         if estate.is_restored {

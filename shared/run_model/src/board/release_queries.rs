@@ -47,6 +47,17 @@ impl Board {
         estate.lacks_rollback() && runs.any(|run| restores || !self.undone(index, run).is_empty())
     }
 
+    /// Whether the release of a value was followed by a return to the value before it.
+    pub fn was_taken_back(&self, name: &EstateReference, variable: &str, value: &str) -> bool {
+        let releases = self.estates.get(name).into_iter().flat_map(|own| own.applied_releases());
+        let mut values = vec![None];
+        values.extend(
+            releases.filter_map(|release| release.values.get(variable)).map(Option::as_deref),
+        );
+        values.dedup();
+        values.array_windows().any(|[before, own, after]| *own == Some(value) && before == after)
+    }
+
     /// For each variable, the last value that a release gave it before its applied one.
     pub fn earlier_values(&self, name: &EstateReference) -> Values {
         let applied = self.applied_values(name);

@@ -183,29 +183,14 @@ pub(super) fn withdraw_release(
 /// Remembers the values that an estate has just applied, if they include a release after `earlier`.
 /// They belong to its commit, or to the head at the time of that release if the estate is behind.
 pub(super) fn note_applied_values(estate: &mut Estate, earlier: Tick) {
-    let Some(last) = estate.applied_releases().last().filter(|last| last.at > earlier).cloned()
-    else {
+    let Some(last) = estate.applied_releases().last().filter(|last| last.at > earlier) else {
         return;
     };
-    if last.request.is_some() {
-        forget_taken_back(estate, &last);
-    }
+    let release = last.at;
     let push = last.head.max(estate.contents.applied.push);
     let values = combined(estate.applied_releases());
     if push != Tick::default() && values != values_with(estate, push).values {
-        estate.values_by_push.insert(push, AppliedValues { release: last.at, values });
-    }
-}
-
-/// Releasing an earlier value takes the later ones back, so no rollback may return to them.
-fn forget_taken_back(estate: &mut Estate, release: &Release) {
-    for (name, new) in &release.values {
-        let mut earlier = estate.releases.iter().filter(|earlier| earlier.at < release.at);
-        let same = earlier.rfind(|earlier| earlier.values.get(name) == Some(new));
-        let Some((same, value)) = same.zip(new.as_ref()) else { continue };
-        for applied in estate.values_by_push.values_mut().filter(|later| later.release > same.at) {
-            applied.values.insert(name.clone(), value.clone());
-        }
+        estate.values_by_push.insert(push, AppliedValues { release, values });
     }
 }
 

@@ -47,7 +47,6 @@ pub(super) fn note_push(board: &mut Board, news: &PushNews) -> bool {
         kept,
     });
     for index in concerned.iter() {
-        let is_new_target = known.contains(index) || follows_any_push(board, index);
         let estate = &mut board.estates[index];
         if news.movement == Movement::Start {
             estate.contents.applied = Position { commit: None, push: at, reach: at };
@@ -61,7 +60,7 @@ pub(super) fn note_push(board: &mut Board, news: &PushNews) -> bool {
             }
             continue;
         }
-        if estate.settings.has_webhooks && is_new_target {
+        if estate.settings.has_webhooks && (known.contains(index) || estate.pin.is_none()) {
             estate.pin = None;
             estate.retarget(at, Cause::Push);
             if may_be_old {
@@ -78,15 +77,6 @@ pub(super) fn note_push(board: &mut Board, news: &PushNews) -> bool {
         }
     }
     true
-}
-
-/// Whether a push that may concern an estate becomes its target. The revert of a push that was not
-/// known to concern it is not known to either, and must still end the rollback of that push.
-fn follows_any_push(board: &Board, index: EstateIndex) -> bool {
-    let estate = &board.estates[index];
-    let Some(pin) = &estate.pin else { return true };
-    let mut later = board.between(index, pin.push, board.clock);
-    !estate.lacks_rollback() && later.all(|push| !push.known.contains(index))
 }
 
 fn may_have_pushes_after(board: &Board, index: EstateIndex, kept: Tick) -> bool {

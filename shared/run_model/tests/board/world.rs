@@ -172,8 +172,7 @@ impl World {
         self.decide(vec![(news, Deed::None)])
     }
 
-    /// The targets that leave out an edit of the estate's known files, in the estates that these
-    /// pushes do not touch.
+    /// The targets other than the head, in the estates that these pushes do not touch.
     fn pinned_targets(&self, pushes: &[(Commit, News)]) -> Vec<(EstateReference, Option<String>)> {
         let view = View::new(&self.board);
         let mut targets = Vec::new();
@@ -181,13 +180,7 @@ impl World {
             let target = view.estate(&self.name(estate)).unwrap().target;
             let is_touched =
                 pushes.iter().any(|(commit, _)| self.history.repository.touches(*commit, estate));
-            let head = self.noted_head(estate.branch());
-            let pinned = target.as_deref().map_or(head, commit_of);
-            let hidden = &self.history.lives[&estate].hidden;
-            let leaves_out = (pinned + 1..=head).any(|commit| {
-                self.history.repository.touches(commit, estate) && !hidden.contains(&commit)
-            });
-            if !is_touched && leaves_out {
+            if !is_touched && target != Some(hash(self.noted_head(estate.branch()))) {
                 targets.push((self.name(estate), target));
             }
         }

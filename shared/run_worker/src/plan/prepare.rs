@@ -83,9 +83,6 @@ pub(super) async fn prepare(
     if refusals.has_errors() && !diagnostics.has_errors() {
         return step.misconfigured(&refusals, &source).await.map(Break);
     }
-    if !diagnostics.has_errors() {
-        diagnostics.extend(refusals);
-    }
     let (given_variables, variable_diagnostics) = checkout.variables(step, &source, &inputs);
     diagnostics.extend(variable_diagnostics);
     diagnostics.extend(variables::check_requested(&step.state.request.options, module));

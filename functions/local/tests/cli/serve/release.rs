@@ -179,26 +179,34 @@ fn a_wrong_release_is_refused_and_shows_no_secret() {
     }
     assert_eq!(team.runs(APPS[0]).len(), 1);
 
-    let failed = release(&team, "pipeline", &["-follow", "token=hunter22", APPS[0]]);
-    assert_eq!(failed.code, 1, "{}", failed.stderr);
-    let run = team.run_where(APPS[0], |run| run["text"].as_str().unwrap().contains("-unset=token"));
-    let all = format!("{run}{}{}{}", shown(&team, APPS[0]), failed.stdout, failed.stderr);
-    assert!(!all.contains("hunter22"), "{all}");
-    let unset = release(&team, "pipeline", &["-follow", "-unset=token", APPS[0]]);
+    for (value, words) in
+        [("undeclared=1", "-unset=undeclared"), ("token=hunter22", "-unset=token")]
+    {
+        let failed = release(&team, "pipeline", &["-follow", value, APPS[0]]);
+        assert_eq!(failed.code, 1, "{}", failed.stderr);
+        let run = team.run_where(APPS[0], |run| run["text"].as_str().unwrap().contains(words));
+        let all = format!("{run}{}{}{}", shown(&team, APPS[0]), failed.stdout, failed.stderr);
+        assert!(!all.contains("hunter22"), "{all}");
+    }
+    let unset =
+        release(&team, "pipeline", &["-follow", "-unset=token", "-unset=undeclared", APPS[0]]);
     assert_eq!(unset.code, 0, "{}{}", unset.stdout, unset.stderr);
 }
 
 #[test]
-fn a_value_can_be_released_before_the_commit_that_declares_its_variable() {
+fn a_rollback_says_if_it_would_restore_an_image_that_was_taken_back() {
     let team = team();
-    let early = release(&team, "pipeline", &["-follow", "undeclared=1", APPS[0]]);
-    assert_eq!(early.code, 0, "{}{}", early.stdout, early.stderr);
-    team.run_where(APPS[0], |run| run["text"].as_str().unwrap().contains("is not used"));
-
-    let declared = "variable \"undeclared\" {}\noutput \"image\" { value = var.undeclared }";
-    team.push(&[(APPS[0], declared)]);
-    team.run_where(APPS[0], |run| run["status"] == "applied" && run["changes"]["destroy"] == 1);
-    assert_eq!(images(&team)[0], "1");
+    let release_to_staging = |value| {
+        assert_eq!(release(&team, "pipeline", &["-follow", value, APPS[0]]).code, 0);
+    };
+    release_to_staging("image=good");
+    release_to_staging("image=bad");
+    team.push(&[(APPS[0], &format!("{APP}resource \"terraform_data\" \"more\" {{}}\n"))]);
+    let head = team.git(&["rev-parse", "HEAD"]);
+    team.run_where(APPS[0], |run| run["status"] == "applied" && run["commit"]["sha"] == *head);
+    release_to_staging("image=good");
+    let asked = plumb(&team, "grace", &["rollback", "-to=HEAD~1", APPS[0]], "no\n");
+    assert!(asked.stdout.contains("bad was taken back"), "{}{}", asked.stdout, asked.stderr);
 }
 
 #[test]

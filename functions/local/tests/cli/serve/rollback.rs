@@ -161,7 +161,12 @@ fn a_refresh_that_would_publish_a_rolled_back_output_is_held() {
     }
     roll_back(&team, &["network"]);
     team.apply("network");
-    team.succeed("olga", "network", &["submit", "-apply", "-refresh-only"]);
+    team.succeed("olga", "network", &["submit", "-apply", "-follow", "-refresh-only"]);
+    assert_eq!(
+        plumb(&team, "grace", &["-chdir=network", "output", "-raw", "note"], "").stdout,
+        "good"
+    );
+    team.succeed("olga", "network", &["submit", "-apply", "-refresh-only", "main"]);
     assert_says(&team.waiting("network"), "It was rolled back to commit");
 }
 

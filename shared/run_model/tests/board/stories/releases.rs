@@ -233,28 +233,15 @@ fn a_fix_that_is_released_after_a_rollback_can_be_rolled_back_too() {
 }
 
 #[test]
-fn a_rollback_does_not_return_to_an_image_that_an_earlier_one_has_replaced() {
-    let mut story = Story::new(&APPS);
-    story.release(&APPS, 1);
-    story.finish();
-    let bad = story.push(&readme(1));
-    story.release(&APPS, 2);
-    story.finish();
-    story.push(&new_version(2));
-    story.release(&APPS, 1);
-    story.finish();
-    story.roll_back(bad);
-    assert_eq!((story.images(), story.version(ProdApp)), ([Some(1); 2], 1));
-}
-
-#[test]
-fn a_rollback_of_pushes_that_only_a_program_sees_ends_with_such_a_push() {
-    let mut story = Story::with_programs(&[]);
-    story.push(&readme(1));
-    story.roll_back(FIRST);
-    assert_eq!(story.status(ProdApp), RolledBack);
-    story.push(&readme(2));
-    assert!(story.is_done());
+fn people_are_told_whether_a_revert_ends_a_rollback() {
+    for (edits, ends) in [(&readme(1)[..], false), (&new_version(2)[..], true)] {
+        let mut story = Story::with_programs(&[]);
+        let bad = story.push(edits);
+        story.roll_back(FIRST);
+        assert_eq!(story.0.board.follows_revert(&story.0.name(ProdApp)), ends);
+        story.push(&story.0.history.repository.reversal(bad));
+        assert_eq!(story.is_done(), ends);
+    }
 }
 
 #[test]

@@ -27,6 +27,22 @@ fn a_push_that_replaces_a_waiting_rollback_is_held() {
 }
 
 #[test]
+fn an_empty_plan_that_replaces_a_waiting_rollback_leaves_the_estate_on_hold() {
+    let mut story = Story::new(&[]);
+    let bad = [set(ProdApp, Resource(0), 2)];
+    story.push(&bad);
+    story.request(&[ProdApp], FIRST, Kind::Full);
+    story.push_only(&[set(ProdApp, Resource(0), 3)]);
+    story.push(&bad);
+    assert_eq!(story.status(ProdApp), UpToDate);
+    story.push(&[set(ProdApp, Resource(1), 1)]);
+    assert_eq!(story.status(ProdApp), Running(OnHold));
+    story.approve(ProdApp);
+    story.push(&[set(ProdApp, Resource(1), 2)]);
+    assert!(story.is_done());
+}
+
+#[test]
 fn the_readers_follow_a_rollback_to_a_commit_inside_a_push() {
     let mut story = Story::new(&[]);
     let first = story.0.commit(0, &[set(Shared, Output, 2)], None);

@@ -183,11 +183,12 @@ impl Team {
         self.log_event(format!("{person} submits {request}: {}", json!(response)));
     }
 
-    /// Releases an image, if the settings are [`allowing_releases`].
+    /// Makes a release for which the estate need not declare a variable. The settings must be
+    /// [`allowing_releases`].
     pub(super) fn release(&self, estate: usize) {
         self.clock.advance(1);
         let estates = [self.names.for_estate(estate)];
-        let body = json!({"estates": estates, "variables": {"image": "v1"}});
+        let body = json!({"estates": estates, "unset": ["image"]});
         self.post(PLANNER, "/releases", &body).unwrap().unwrap();
     }
 
