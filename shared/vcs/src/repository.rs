@@ -217,8 +217,8 @@ pub async fn proposed_files(
     }
 }
 
-/// One small file of a commit, with links followed. `None` only if the commit surely lacks it. This may
-/// download the commit's archive, of at most `archive_limit` bytes.
+/// One small file of a commit, with links followed. `None` only if the commit surely lacks it. This
+/// may download the commit's archive, of at most `archive_limit` bytes.
 pub async fn read_file(
     repository: &dyn Repository,
     sha: &str,

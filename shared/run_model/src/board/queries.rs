@@ -97,7 +97,7 @@ impl Board {
 
     /// The commit of a rollback that an estate has yet to apply in full.
     pub fn unfinished_rollback(&self, name: &EstateReference) -> Option<&str> {
-        self.rollback_target(name).filter(|_| self.estates[name].lacks_rollback())
+        if self.estates.get(name)?.lacks_rollback() { self.rollback_target(name) } else { None }
     }
 
     /// The last commits of the pushes after an estate's target that a rollback is to undo, or has.
@@ -109,8 +109,8 @@ impl Board {
         undone.map(|push| push.commit.as_str()).collect()
     }
 
-    /// Whether reverting an estate's unapplied pushes starts a run. If they were not known to concern
-    /// it, their revert is not either, and leaves a rollback in place.
+    /// Whether reverting an estate's unapplied pushes starts a run. If they were not known to
+    /// concern it, their revert is not either, and leaves a rollback in place.
     pub fn follows_revert(&self, name: &EstateReference) -> bool {
         let Some((index, _, estate)) = self.estates.get_full(name) else { return false };
         let is_known = |push: &Push| push.known.contains(index);

@@ -1,5 +1,5 @@
-//! The provider cache of a deployment: packages on the disk, schemas in the mirror, and checksums in
-//! this process's memory.
+//! The provider cache of a deployment: packages on the disk, schemas in the mirror, and checksums
+//! in this process's memory.
 
 use super::artifact_cache::{ArtifactCache, checksum_store};
 use super::function::{FunctionEnvironment, FunctionEnvironmentError};

@@ -17,7 +17,7 @@ const STORIES: &[(&str, &str, &str)] = &[
     ("quiet", "at a: open_change", ""),
     ("failed", "at a: open_change", "ada bob"),
     ("waiting", "at a: open_change", "ada"),
-    ("waiting_rollback", "at b: rolled_back", ""),
+    ("waiting_rollback", "at b: rolled_back, drops_rollback", ""),
     ("declined", "at a: refused", "ada"),
     ("stopped", "at a: refused", "ada"),
     // The host named no author for the undone commit, so the release stored none.
