@@ -369,6 +369,9 @@ impl Board {
 
     /// The changes that a run would bring, oldest first. Only a full run begins a release.
     pub(super) fn carried_by(&self, estate: EstateIndex, run: &Run) -> Vec<Tick> {
+        if run.kind == Kind::Destroy {
+            return Vec::new();
+        }
         let facts = &self.estates[estate];
         // The estate's own commit brings no push, even if it is from the middle of one.
         let is_applied = run.position == facts.contents.applied;

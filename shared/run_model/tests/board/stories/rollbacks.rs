@@ -43,6 +43,15 @@ fn an_empty_plan_that_replaces_a_waiting_rollback_leaves_the_estate_on_hold() {
 }
 
 #[test]
+fn a_destroy_does_not_wait_for_a_push_that_has_reached_it_through_outputs() {
+    let mut story = Story::new(&[StagingApp]);
+    story.push(&[set(Shared, Output, 2)]);
+    story.0.request_in_place(ProdApp, Kind::Destroy);
+    story.wait();
+    assert!(!story.page(ProdApp).is_waiting);
+}
+
+#[test]
 fn the_readers_follow_a_rollback_to_a_commit_inside_a_push() {
     let mut story = Story::new(&[]);
     let first = story.0.commit(0, &[set(Shared, Output, 2)], None);
