@@ -37,7 +37,7 @@ impl<'a> Warmer<'a> {
     }
 
     /// Warms the worker whose turn is next, and waits until it is free again. Lambda would give a
-    /// step that arrives earlier another sandbox, which would begin to unpack anew.
+    /// step that arrives earlier another sandbox, which would begin to unpack again.
     pub(crate) async fn warm_next(&self, worker: StepName) {
         self.invoke(worker, InvocationType::RequestResponse, WORKER_TIMEOUT).await;
     }

@@ -8,7 +8,7 @@ pub const THIS_RELEASE: &str = env!("CARGO_PKG_VERSION");
 /// The start of the policy's `Id`. The release follows.
 pub const ID_PREFIX: &str = "plumbline-";
 
-/// What a bucket's policy says about the stack that reads its settings.
+/// The release of the stack that reads a bucket's settings, according to the bucket's policy.
 #[derive(Debug, PartialEq, Eq)]
 pub enum StackRelease {
     /// No stack has written the policy. The bucket may be that of a deleted stack.

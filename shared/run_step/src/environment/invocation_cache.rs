@@ -1,4 +1,4 @@
-//! What one invocation of a function has read: `deployment.toml`, and the service's records. A step
+//! The cache of one invocation of a function: `deployment.toml`, and the service's records. A step
 //! needs them up to a dozen times, and each read would wait for the store.
 
 use records::Copies;

@@ -30,7 +30,7 @@ pub(super) enum LiveSettings {
     Server(Box<LocalDeployment>),
 }
 
-/// What a command does with the settings.
+/// The reason for which a command opens the settings.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Purpose {
     Copy,
