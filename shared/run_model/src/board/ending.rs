@@ -11,6 +11,7 @@ use super::releases::{
 };
 use super::reports::{report, supersede};
 use super::terms::{Cause, Kind, Outcome, Setback, Tick};
+use std::collections::BTreeSet;
 
 /// From now on, the estate may have any part of the run's plan.
 pub(super) fn admit(board: &mut Board, at: RunIndex) {
@@ -82,6 +83,7 @@ pub(super) fn end(
             estate.touched = now;
             estate.contents.is_destroyed =
                 run.kind == Kind::Destroy && outcome == Outcome::Succeeded;
+            estate.keep_marks(run.number);
             confirm_rollback(board, index, &run);
             tell_readers(board, order, index, &run, outputs);
             forget_replaced(board, index);
@@ -281,19 +283,22 @@ fn possible_readers(board: &Board, index: EstateIndex) -> EstateSet {
     readers
 }
 
-/// The rollback that a run is a part of, even if its estate has got another target since.
-fn rollback_of(estate: &Estate, run: &Run) -> Option<Tick> {
-    let mut follows = estate.follows.iter();
-    let own = follows.find(|(_, followed)| followed.run.as_ref() == Some(&run.id));
-    estate.rollback.filter(|request| run.number > *request).or(own.map(|(request, _)| *request))
+/// Whether a run does what a rollback has asked for, even if its estate has another target by now.
+fn is_part_of(estate: &Estate, run: &Run, rollback: Tick) -> bool {
+    let mut kept = estate.marks.keys().take_while(|key| key.change <= run.position.push);
+    run.number > rollback
+        && (estate.rollback == Some(rollback)
+            || (estate.follows.contains_key(&rollback)
+                && !kept.any(|key| key.source == Some(rollback))))
 }
 
 /// Once a part of a rollback has been applied, declining the rest no longer withdraws it.
 fn confirm_rollback(board: &mut Board, index: EstateIndex, run: &Run) {
-    if let Some(request) = rollback_of(&board.estates[index], run) {
-        for estate in board.estates.values_mut() {
-            estate.rollback.take_if(|other| *other == request);
-        }
+    let mut rollbacks: BTreeSet<Tick> =
+        board.estates.values().filter_map(|estate| estate.rollback).collect();
+    rollbacks.retain(|rollback| is_part_of(&board.estates[index], run, *rollback));
+    for estate in board.estates.values_mut() {
+        estate.rollback.take_if(|rollback| rollbacks.contains(rollback));
     }
 }
 
@@ -305,7 +310,7 @@ fn withdraw_rollback(board: &mut Board, index: EstateIndex, declined: &Run) {
     }
     for member in board.estates.values() {
         let mut applies = member.runs.iter().filter(|run| run.is_applying());
-        if applies.any(|run| rollback_of(member, run) == Some(request)) {
+        if applies.any(|run| is_part_of(member, run, request)) {
             return;
         }
     }

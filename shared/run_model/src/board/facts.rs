@@ -500,6 +500,13 @@ impl Estate {
         found.is_some_and(|(key, _)| key.change == change && key.setback == setback)
     }
 
+    /// Makes the marks of this source permanent.
+    pub(super) fn keep_marks(&mut self, source: Tick) {
+        let own = self.marks.extract_if(.., |key, _| key.source == Some(source));
+        let kept: Vec<_> = own.map(|(key, mark)| (MarkKey { source: None, ..key }, mark)).collect();
+        self.marks.extend(kept);
+    }
+
     pub(super) fn unmark(&mut self, source: Tick) {
         self.marks.retain(|key, _| key.source != Some(source));
     }

@@ -197,3 +197,18 @@ fn a_run_of_the_applied_commit_undoes_the_push_that_overtakes_it() {
     let name = story.0.name(ProdApp);
     assert_eq!(View::new(&story.0.board).run(&name, &run).unwrap().undoes.len(), 1);
 }
+
+#[test]
+fn a_submit_of_its_commit_is_a_part_of_a_rollback() {
+    let mut story = Story::new(&APPS);
+    let good = story.push(&new_version(2));
+    story.push(&new_version(3));
+    let mut request = story.0.new_request(&APPS, RequestedCommit::Pushed(hash(good)), Kind::Full);
+    request.is_rollback = true;
+    story.0.inbox.push((News::Requested(request), Deed::Requested { commit: good, saved: None }));
+    story.wait();
+    story.request(&[StagingApp], good, Kind::Full);
+    story.approve(StagingApp);
+    story.decline(ProdApp);
+    assert_eq!([story.status(StagingApp), story.status(ProdApp)], [Running(OnHold), NeedsRetry]);
+}
