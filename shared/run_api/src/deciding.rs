@@ -187,6 +187,14 @@ impl Api<'_> {
         if decision == Decision::Declined {
             let states = &self.states;
             let recorded = approval::record(states, &estate, &id, plan, decision, principal).await;
+            if let Err(ApprovalError::Decided(before)) = &recorded
+                && before.decision == Decision::Approved
+            {
+                // The run has gained a hold since its approval, which stays on record.
+                let is_cancelled = self.cancel_unless_applying(request, &state, principal).await?;
+                let applying = ApiError::Applying { run: run.to_owned() };
+                return if is_cancelled { Ok(state) } else { Err(applying) };
+            }
             unless_same(recorded, decision, plan)?;
             batch.add(News::Declined { estate, run: id }).await;
             return Ok(state);

@@ -66,7 +66,7 @@ impl Api<'_> {
     }
 
     /// Returns whether the run is cancelled.
-    async fn cancel_unless_applying(
+    pub(super) async fn cancel_unless_applying(
         &self,
         request: &ApiRequest,
         state: &Run,
