@@ -34,6 +34,15 @@ use std::sync::Arc;
 use values::Path;
 use values::address::ResourceInstance;
 
+/// What a plan does if its estate does not exist yet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MissingEstate {
+    /// It creates the estate, which checks the store and gives the plan a lineage.
+    Create,
+    /// It leaves that to the first apply.
+    Leave,
+}
+
 /// The input of [`plan`].
 #[derive(Clone, Debug)]
 pub struct PlanRequest {
@@ -45,6 +54,7 @@ pub struct PlanRequest {
     pub options: PlanOptions,
     /// Whether the user has declared that no infrastructure exists yet.
     pub new_estate: NewEstate,
+    pub missing_estate: MissingEstate,
     /// How long the plan stays valid, in seconds.
     pub expiry: i64,
     /// Whether unchanged instances are skipped, and whether the plan records what it reads so that
@@ -130,13 +140,15 @@ async fn make_plan(
         variables,
         mut options,
         new_estate,
+        missing_estate,
         expiry,
         refresh,
         suspected_drift,
         commit,
     } = request;
     let read = async {
-        let (reading, noticed) = first_reading(context, &source, new_estate).await?;
+        let (reading, noticed) =
+            first_reading(context, &source, new_estate, missing_estate).await?;
         // This cannot wait until the plan is made: an apply that ends meanwhile would seem dead.
         let running = match &reading.header {
             Some(header) => context.estate.running_transactions(header, &context.terms).await?,
@@ -266,16 +278,16 @@ fn ignored(plan: &Plan, configuration: &Configuration) -> BTreeMap<ResourceInsta
     ignored
 }
 
-/// Reads the records that planning starts from. An estate that does not exist yet is created, which
-/// gives it a lineage.
+/// Reads the records that planning starts from.
 pub(crate) async fn first_reading(
     context: &OperationContext,
     source: &Source,
     new_estate: NewEstate,
+    missing_estate: MissingEstate,
 ) -> Result<(EstateReading, Vec<Diagnostic>), RunError> {
     let mut noticed = Vec::new();
     let mut reading = read_checked(context, source, new_estate).await?;
-    if reading.header.is_none() {
+    if reading.header.is_none() && missing_estate == MissingEstate::Create {
         let (header, found) = first_contact(&context.estate, context.contract.as_ref()).await?;
         noticed = found;
         if let Some(header) = &header {

@@ -54,11 +54,10 @@ pub(crate) async fn make_plan(step: &mut Step<'_>, runner: &Runner) -> Result<An
     let mut access = DiskAccess::Shared;
     loop {
         // Box the futures: they are large, and a step has a limited stack.
-        let mut prepared =
-            match Box::pin(prepare::prepare(step, deployment, purpose, access)).await? {
-                Continue(prepared) => prepared,
-                Break(answer) => return Ok(answer),
-            };
+        let mut prepared = match Box::pin(prepare::prepare(step, deployment, access)).await? {
+            Continue(prepared) => prepared,
+            Break(answer) => return Ok(answer),
+        };
         let disk = step.environment.disk(&prepared.checkout.bundle);
         let outside = Collector::start(step.environment, disk)?;
         let planned =

@@ -21,7 +21,7 @@ use engine_model::verdict::{Outcome, RejectCode, Stage, Verdict};
 use engine_plan::planner::GeneratedResource;
 use engine_transaction::transaction::rollbacks::Direction;
 use handlers::OperationContext;
-use handlers::plan::{PlanKind, PlanOutcome, PlanRequest};
+use handlers::plan::{MissingEstate, PlanKind, PlanOutcome, PlanRequest};
 use handlers::refresh::{IndexAccess, RefreshSettings};
 use handlers::unused_settings::PlanSettings;
 use language::diagnostics::Diagnostic;
@@ -359,6 +359,7 @@ async fn load_and_plan(
         variables: values,
         options: operation.options.clone(),
         new_estate,
+        missing_estate: MissingEstate::Create,
         expiry: plans.expiry.0,
         refresh,
         suspected_drift,

@@ -1,7 +1,7 @@
 //! Generates configuration for imported objects that have no resource block.
 
 use crate::OperationContext;
-use crate::plan::first_reading;
+use crate::plan::{MissingEstate, first_reading};
 use backends::RunError;
 use engine_model::plan::options::{PlanOptions, Variables};
 use engine_model::source::Source;
@@ -21,7 +21,7 @@ pub async fn generate(
     options: PlanOptions,
     new_estate: NewEstate,
 ) -> Result<(Vec<GeneratedResource>, Diagnostics), RunError> {
-    let (reading, _) = first_reading(context, source, new_estate).await?;
+    let (reading, _) = first_reading(context, source, new_estate, MissingEstate::Create).await?;
     let configuration = &source.configuration;
     let state = reading.state.clone();
     Ok(context.unobserved().generate(configuration, variables, state, options).await)

@@ -1,7 +1,7 @@
 //! Default plan and apply requests, for tests that need no special options.
 
 use crate::apply::{ApplyRequest, PlanToApply};
-use crate::plan::PlanRequest;
+use crate::plan::{MissingEstate, PlanRequest};
 use crate::refresh::RefreshSettings;
 use engine_model::environment::identifiers::{Principal, RunId};
 use engine_model::plan::clean::SuspectedDrift;
@@ -16,6 +16,7 @@ pub(crate) fn to_plan(source: Source) -> PlanRequest {
         variables: Variables::new(),
         options: PlanOptions::default(),
         new_estate: NewEstate::NotDeclared,
+        missing_estate: MissingEstate::Create,
         expiry: DEFAULT_EXPIRY,
         refresh: RefreshSettings::WITHOUT_INDEX,
         suspected_drift: SuspectedDrift::default(),

@@ -15,7 +15,7 @@ use engine_model::plan::options::{AbsentInstances, PlanOptions};
 use engine_model::saved_plan::{PlannedCommit, RollbackConsent, SavedPlan};
 use engine_model::source_commit::{Branch, SourceCommit};
 use engine_model::verdict::Verdict;
-use handlers::plan::{PlanKind, PlanRequest};
+use handlers::plan::{MissingEstate, PlanKind, PlanRequest};
 use handlers::refresh::{IndexAccess, RefreshSettings};
 use handlers::unused_settings::PlanSettings;
 use language::diagnostics::Diagnostics;
@@ -56,7 +56,7 @@ pub(super) async fn plan(
     // Advice against `-target` does not apply to targets that the deployment has chosen.
     let advice = if kind.has_chosen_targets() { request.options.targeting_warning() } else { None };
     let targets = request.options.targets.clone();
-    let Prepared { context, source, is_scratch, warnings, inputs, checkout, .. } = prepared;
+    let Prepared { context, source, warnings, inputs, checkout, .. } = prepared;
     // A check can print any value of the state, also of a data source that no change shows.
     if !deployment.checks_of(&step.run.estate.0).is_empty() {
         context.environment.hooks.push(step.redactor.observer());
@@ -88,9 +88,6 @@ pub(super) async fn plan(
 
     let language = variables::language_settings(&checkout.bundle);
     outcome.saved.set_reads(&language.read_once, &language.read_again);
-    if *is_scratch {
-        outcome.saved.lineage = None;
-    }
     outcome.saved.options.archive_digest =
         step.run.bundle.as_ref().map(|bundle| bundle.digest.clone());
     outcome.diagnostics = outcome
@@ -176,6 +173,7 @@ async fn request(
         variables: prepared.variables.clone(),
         options,
         new_estate: prepared.new_estate,
+        missing_estate: MissingEstate::Leave,
         // `plumb serve` falls back on the setting in its `plumb.toml`.
         expiry: deployment.plans.expiry.map_or(plans.expiry.0, PlanExpiry::seconds),
         refresh,

@@ -1,13 +1,11 @@
 //! The first part of the plan step: opens the checkout, loads its configuration and variables, and
 //! selects the state.
 
-use super::purpose::Purpose;
 use crate::checkout::Checkout;
 use crate::disk_lock::DiskAccess;
 use crate::operation_context::context_for;
 use crate::state_source::DeployedState;
 use crate::{dependencies, planned_outputs, preparation};
-use backends::RunError;
 use backends::planned_outputs::StateName;
 use engine_model::plan::options::Variables;
 use engine_model::saved_plan::inputs::effects::may_write_files;
@@ -30,8 +28,6 @@ pub(super) struct Prepared {
     pub(super) source: Source,
     pub(super) variables: Variables,
     pub(super) new_estate: NewEstate,
-    /// Whether `context` has a scratch estate in the place of one without records.
-    pub(super) is_scratch: bool,
     pub(super) state_name: StateName,
     pub(super) has_outdated_mirror: bool,
     pub(super) warnings: Diagnostics,
@@ -45,7 +41,6 @@ pub(super) struct Prepared {
 pub(super) async fn prepare(
     step: &mut Step<'_>,
     deployment: &Deployment,
-    purpose: Purpose,
     access: DiskAccess,
 ) -> Result<ControlFlow<Answer, Prepared>, StepError> {
     let environment = step.environment;
@@ -105,16 +100,6 @@ pub(super) async fn prepare(
     };
     diagnostics.extend(selected.external.into_iter().chain(selected.caveat));
     diagnostics.extend(state.terraform.workspace_warning(&source.bundle).await);
-    // If an estate has no records yet, planning would create it in the store. A preview must not do
-    // that, and an estate that is declared or proven new needs an approval first, so both plan
-    // against a scratch estate.
-    let is_new = selected.is_new || step.state.request.options.new_estate;
-    let is_scratch = (purpose == Purpose::Draft || is_new)
-        && context.estate.read_header().await.map_err(RunError::from)?.is_none();
-    if is_scratch {
-        context.estate = state.terraform.scratch_estate()?;
-        context.contract = None;
-    }
     let directory = bundle.root.join(&bundle.settings.directory);
     let state_name = StateName::new(state.backend(), &inputs.workspace, &directory, &bundle.root);
     let has_writers = source
@@ -129,7 +114,6 @@ pub(super) async fn prepare(
         source,
         variables: given_variables.values,
         new_estate: if selected.is_new { NewEstate::Declared } else { NewEstate::NotDeclared },
-        is_scratch,
         state_name,
         has_outdated_mirror: state.is_outdated_mirror(),
         warnings: diagnostics,

@@ -22,7 +22,7 @@ use engine_model::source::{self, Modules, Source};
 use engine_model::state::existing_state::NewEstate;
 use engine_transaction::transaction::{TransactionError, is_only_busy};
 use handlers::apply::{ApplyRequest, CallTiming, PlanToApply};
-use handlers::plan::{PlanKind, PlanRequest};
+use handlers::plan::{MissingEstate, PlanKind, PlanRequest};
 use handlers::refresh::RefreshSettings;
 use interrupts::Interrupts;
 use jiff::SignedDuration;
@@ -196,6 +196,7 @@ impl Scenario {
             variables: Variables::new(),
             options: PlanOptions::default(),
             new_estate: NewEstate::NotDeclared,
+            missing_estate: MissingEstate::Create,
             expiry: self.expiry,
             refresh: RefreshSettings::WITHOUT_INDEX,
             suspected_drift: SuspectedDrift::default(),

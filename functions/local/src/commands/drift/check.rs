@@ -15,7 +15,7 @@ use engine_model::plan::clean::{RefreshScope, SuspectedDrift};
 use engine_model::plan::options::PlanOptions;
 use engine_model::state::existing_state::NewEstate;
 use handlers::drift::{Coverage, Question, Suspect, suspects};
-use handlers::plan::{PlanKind, PlanOutcome, PlanRequest};
+use handlers::plan::{MissingEstate, PlanKind, PlanOutcome, PlanRequest};
 use handlers::refresh::{IndexAccess, RefreshSettings};
 use language::diagnostics::Cause;
 use language::variables::HOW_TO_SET;
@@ -157,6 +157,7 @@ async fn plan(session: &Session) -> Result<Planned, Failure> {
         variables,
         options: PlanOptions::default(),
         new_estate: estate.new_estate,
+        missing_estate: MissingEstate::Create,
         expiry: session.project()?.project.plans.expiry.0,
         // Update the refresh index, so that later plans with `-refresh=changed` do not skip the
         // drift found here.

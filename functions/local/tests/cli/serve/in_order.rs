@@ -108,6 +108,17 @@ fn a_run_names_what_it_waits_for_and_can_be_cancelled_meanwhile() {
 }
 
 #[test]
+fn a_new_estate_has_no_records_until_its_first_apply() {
+    let team = Team::new(&[("network", "", "")]);
+    let records = team.laptop.scene.path().join(".plumb/records/network");
+    team.push(&[("network", &network("old", ""))]);
+    team.waiting("network");
+    assert!(!records.exists());
+    team.apply("network");
+    assert!(records.exists());
+}
+
+#[test]
 fn a_stale_plan_is_made_again() {
     let team = Team::new(&[("network", "", "")]);
     team.push(&[("network", &network("old", ""))]);

@@ -18,7 +18,7 @@ use engine_model::transaction_config::TransactionConfig as Terms;
 use engine_transaction::estate::Estate;
 use handlers::OperationContext;
 use handlers::apply::{ApplyRequest, PlanToApply};
-use handlers::plan::{PlanKind, PlanRequest};
+use handlers::plan::{MissingEstate, PlanKind, PlanRequest};
 use handlers::refresh::RefreshSettings;
 use language::diagnostics::Diagnostics;
 use language::files::Memory;
@@ -146,6 +146,7 @@ impl Case {
             variables: Variables::new(),
             options: PlanOptions::default(),
             new_estate: NewEstate::NotDeclared,
+            missing_estate: MissingEstate::Create,
             expiry: DEFAULT_EXPIRY,
             refresh: RefreshSettings::WITHOUT_INDEX,
             suspected_drift: SuspectedDrift::default(),

@@ -20,7 +20,7 @@ use engine_model::turns::TurnPolicy;
 use engine_transaction::estate::Estate;
 use handlers::OperationContext;
 use handlers::apply::{ApplyOutcome, ApplyRequest, CallTiming, PlanToApply};
-use handlers::plan::{PlanKind, PlanRequest};
+use handlers::plan::{MissingEstate, PlanKind, PlanRequest};
 use handlers::refresh::RefreshSettings;
 use language::files::Memory;
 use language::module::{LoadInputs, Queries};
@@ -137,6 +137,7 @@ impl Scene {
             variables: Variables::new(),
             options: PlanOptions::default(),
             new_estate: NewEstate::NotDeclared,
+            missing_estate: MissingEstate::Create,
             expiry: DEFAULT_EXPIRY,
             refresh: RefreshSettings::WITHOUT_INDEX,
             suspected_drift: SuspectedDrift::default(),

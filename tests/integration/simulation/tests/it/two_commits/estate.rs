@@ -26,7 +26,7 @@ use engine_transaction::estate::{Estate, EstateReading};
 use engine_transaction::transaction::TransactionError;
 use handlers::OperationContext;
 use handlers::apply::{ApplyOutcome, ApplyRequest, CheckedOut, MergedConfiguration, PlanToApply};
-use handlers::plan::{PlanKind, PlanRequest};
+use handlers::plan::{MissingEstate, PlanKind, PlanRequest};
 use handlers::refresh::RefreshSettings;
 use handlers::state_edits::edit::Editor;
 use language::files::Memory;
@@ -295,6 +295,7 @@ impl MemoryEstate {
             variables,
             options: PlanOptions::default(),
             new_estate: NewEstate::NotDeclared,
+            missing_estate: MissingEstate::Create,
             expiry: DEFAULT_EXPIRY,
             refresh: RefreshSettings::WITHOUT_INDEX,
             suspected_drift: SuspectedDrift::default(),
