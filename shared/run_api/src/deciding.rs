@@ -74,7 +74,11 @@ impl Api<'_> {
         run: &str,
     ) -> Result<ApiResponse, ApiError> {
         let state = self.decide_alone(request, run, Decision::Declined).await?;
-        Ok(decided(request, &state, responses::Decision::Declined))
+        let decision = match state.cancelled_by() {
+            Some(_) => responses::Decision::Cancelled,
+            None => responses::Decision::Declined,
+        };
+        Ok(decided(request, &state, decision))
     }
 
     async fn decide_alone(
@@ -190,10 +194,11 @@ impl Api<'_> {
             if let Err(ApprovalError::Decided(before)) = &recorded
                 && before.decision == Decision::Approved
             {
-                // The run has gained a hold since its approval, which stays on record.
-                let is_cancelled = self.cancel_unless_applying(request, &state, principal).await?;
-                let applying = ApiError::Applying { run: run.to_owned() };
-                return if is_cancelled { Ok(state) } else { Err(applying) };
+                // The run waits in spite of its approval, which stays on record.
+                if !self.cancel_unless_applying(request, &state, principal).await? {
+                    return Err(ApiError::Applying { run: run.to_owned() });
+                }
+                return Ok(self.states.read_run(&estate, &id).await?);
             }
             unless_same(recorded, decision, plan)?;
             batch.add(News::Declined { estate, run: id }).await;

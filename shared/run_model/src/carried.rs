@@ -124,7 +124,7 @@ impl<'a> History<'a> {
         Some(&step.after)
     }
 
-    /// The changes that name a run, and the earlier commits that its result counts for.
+    /// The changes that name a run, and the other commits that its result counts for.
     pub fn changes(&self, run: &RunView<'_>) -> RunChanges {
         let applied = self.applied_moves(run);
         RunChanges {
@@ -172,7 +172,8 @@ impl<'a> History<'a> {
         }
     }
 
-    /// The commits before a run's own that it brings, newest first.
+    /// The other commits whose changes a run brings, newest first. Through outputs, those can be
+    /// later than its own.
     fn carried(&self, run: &RunView<'_>, applied: &[(&Move, Concern)]) -> Vec<CarriedCommit> {
         let known = applied.iter().filter(|(_, concern)| *concern == Concern::Known);
         let edits: BTreeSet<&str> = known.map(|(step, _)| step.after.as_str()).collect();
@@ -181,9 +182,8 @@ impl<'a> History<'a> {
         for push in pushes(&run.applies).rev() {
             for step in self.moves_of(push).iter().rev() {
                 let sha = step.after.as_str();
-                let changes_estate = edits.contains(sha);
-                let is_earlier = Some(sha) != run.commit && !later.contains(sha);
-                if is_earlier && (changes_estate || sha == push.commit) {
+                let changes_estate = edits.contains(sha) && !later.contains(sha);
+                if Some(sha) != run.commit && (changes_estate || sha == push.commit) {
                     carried.push(CarriedCommit { sha: sha.to_owned(), changes_estate });
                 }
             }

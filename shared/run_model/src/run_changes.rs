@@ -26,7 +26,7 @@ pub struct RunChanges {
     /// Whether the estate has yet to apply changed outputs of an upstream estate.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub follows_outputs: bool,
-    /// The earlier commits that the estate has not applied.
+    /// The other commits that the estate has not applied.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub carried: Vec<CarriedCommit>,
 }
@@ -48,7 +48,7 @@ pub struct NamedChange {
     pub authors: BTreeSet<String>,
 }
 
-/// A commit that a run applies together with its own, later one.
+/// A commit that a run applies together with its own.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CarriedCommit {
     pub sha: String,

@@ -1,5 +1,5 @@
 //! Updates the statuses and comments of the commits whose status a run of another commit decides:
-//! the earlier ones that it has included, and the later ones that it has undone.
+//! those whose changes it has included, and those that it has undone.
 
 use super::combined_status::progress_of;
 use super::progress::Progress;

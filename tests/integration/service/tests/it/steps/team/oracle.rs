@@ -120,6 +120,8 @@ struct EstateHistory {
     settled: BTreeSet<usize>,
     /// The runs that people have declined or cancelled.
     rejected: Vec<Run>,
+    /// The commits that it had when a person turned down a rollback to them.
+    kept: BTreeSet<usize>,
     /// Whether a person has requested the last apply.
     is_submitted: bool,
     /// The runs that people have stopped since the last full apply.
@@ -245,6 +247,7 @@ impl Oracle {
             self.left_branch(estate);
             self.allow_later_holds(estate, Problem::RolledBack);
             self.estates[estate].rollback_request = Some(head_inputs);
+            self.estates[estate].holds.may_lack_rollback = true;
         }
     }
 
@@ -634,7 +637,7 @@ impl Oracle {
             self.check_setbacks(run, is_finally_approved);
             self.check_renamed(run, is_finally_approved);
             self.check_hold(run, is_finally_approved);
-            self.end_hold(run);
+            self.end_hold(run, true);
             self.settle_setbacks(run, false);
             // The rollback that follows a force push is at the head, and so ends its own hold.
             let head = self.host.lock().git.head;
@@ -705,7 +708,7 @@ impl Oracle {
         if !run.is_full {
             return;
         }
-        self.end_hold(run);
+        self.end_hold(run, false);
         self.settle_setbacks(run, true);
         if is_rollback && !self.rewritten.contains(&applied) {
             self.count("empty rollbacks");

@@ -29,6 +29,8 @@ pub(super) struct Holds {
     inherited_since: Option<Moment>,
     /// The start of the last run that has applied the head, or has found nothing to do there.
     head_settled: Moment,
+    /// Whether a person has requested a rollback, and none has seen a plan succeed since.
+    pub(super) may_lack_rollback: bool,
 }
 
 impl Holds {
@@ -95,6 +97,9 @@ impl Oracle {
         self.set_back(run, Problem::Declined);
         let git = &self.host.lock().git;
         let history = &mut self.estates[run.estate];
+        if run.is_requested && git.contains(history.applied, run.commit) {
+            history.kept.insert(run.commit);
+        }
         let applies_branch = run.is_full
             && (!run.is_requested || run.commit == git.head)
             && !self.rewritten.contains(&run.commit)
@@ -144,7 +149,7 @@ impl Oracle {
     }
 
     /// A run of the whole estate was applied or was empty. That ends a hold if it is at the head.
-    pub(super) fn end_hold(&mut self, run: &Run) {
+    pub(super) fn end_hold(&mut self, run: &Run, has_changes: bool) {
         let git = &self.host.lock().git;
         let history = &self.runs[&run.id];
         let follows_branch = !run.is_requested && !self.is_at_applied_commit(run);
@@ -158,7 +163,8 @@ impl Oracle {
                 || is_brought_back
                 || decision.heads.contains(&git.tree(run.commit)[run.estate])
         });
-        if run.commit == git.head {
+        holds.may_lack_rollback &= !has_changes && !run.is_requested;
+        if run.commit == git.head && !holds.may_lack_rollback {
             holds.head_settled = history.started;
         }
     }

@@ -109,6 +109,7 @@ impl Oracle {
                 let stays_red = context != "plumbline"
                     && git.changes(commit, estate)
                     && self.is_rejected(commit, estate)
+                    && !self.estates[estate].kept.contains(&commit)
                     && !self.estates[estate].settled.contains(&commit);
                 assert!(!stays_red, "{context} is green, but commit {commit} was rejected");
             }
