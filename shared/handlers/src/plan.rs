@@ -156,10 +156,10 @@ async fn make_plan(
         };
         Ok::<_, RunError>((reading, noticed, running))
     };
-    let ((), read, index) = futures::join!(
+    let ((), read, earlier) = futures::join!(
         start_providers(context, &source.configuration),
         read,
-        refresh.index(context, &options, &suspected_drift),
+        refresh.earlier(context, &options, &suspected_drift),
     );
     let (reading, noticed, running) = read?;
     let configuration = &source.configuration;
@@ -186,8 +186,9 @@ async fn make_plan(
         PlanKind::Downstream(upstream) => engine.with_planned_upstream(upstream),
         PlanKind::DriftCheck => engine.postponing_provider_validation(),
     };
-    let (mut plan, mut diagnostics, skipped) =
-        refresh.plan((context, &engine), configuration, variables, &reading, options, index).await;
+    let (mut plan, mut diagnostics, skipped) = refresh
+        .plan((context, &engine), configuration, variables, &reading, options, earlier)
+        .await;
     diagnostics.extend(noticed);
     let verdicts = check_snapshot(&context.estate, &reading).await;
     let module = &configuration.root.module;

@@ -1,18 +1,19 @@
 //! Plans with `-refresh=changed`, and maintains the index that such plans need: the instances in
-//! which an earlier plan found no change.
+//! which an earlier plan found no change. Any plan also notes there how many refreshes were quick.
 
 use crate::context::OperationContext;
 use engine_apply::context::Context;
-use engine_apply::context::observing::Skipped;
+use engine_apply::context::observing::{ObservedPlan, Skipped};
 use engine_model::environment::clock::moment;
 use engine_model::plan::clean::{CleanIndex, RefreshScope, SuspectedDrift};
 use engine_model::plan::options::{PlanOptions, Variables};
 use engine_model::plan::{Plan, PlanMode};
 use engine_model::record_format::body::ClaimState;
 use engine_model::verdict::{Outcome, Stage, Verdict};
-use engine_transaction::estate::EstateReading;
+use engine_transaction::estate::{EstateReading, RefreshNotes};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
+use records::StoreError;
 use std::sync::Arc;
 
 /// How a plan uses the estate's index of instances in which an earlier plan found no change.
@@ -49,29 +50,35 @@ impl RefreshSettings {
         variables: Variables,
         reading: &EstateReading,
         options: PlanOptions,
-        index: Option<CleanIndex>,
+        Earlier { index, window }: Earlier,
     ) -> (Plan, Diagnostics, Option<Verdict>) {
         let state = reading.state.clone();
-        let Some(mut index) = (if state.instances.is_empty() { None } else { index }) else {
-            let (plan, diagnostics) = engine.plan(configuration, variables, state, options).await;
-            return (plan, diagnostics, None);
+        engine.refresh_window().set(window);
+        let planned = match index {
+            Some(mut index) if !state.instances.is_empty() => {
+                forget_unsettled(&mut index, reading);
+                let records = Arc::new(reading.clone());
+                let scope = self.scope;
+                engine
+                    .plan_observing(configuration, variables, records, options, scope, index)
+                    .await
+            }
+            _ => {
+                let (plan, diagnostics) =
+                    engine.plan(configuration, variables, state, options).await;
+                ObservedPlan { plan, diagnostics, observed: CleanIndex::default(), skipped: None }
+            }
         };
-        forget_unsettled(&mut index, reading);
-        let records = Arc::new(reading.clone());
-        let planned = engine
-            .plan_observing(configuration, variables, records, options, self.scope, index)
-            .await;
         let mut diagnostics = planned.diagnostics;
-        if self.access == IndexAccess::ReadWrite
-            && let Err(error) =
-                context.estate.update_clean_index(planned.observed, &reading.state).await
-        {
-            let detail = format!(
-                "This plan is not affected, but later plans with -refresh=changed will not know \
-                 what it has read, including any drift: {error}."
-            );
-            diagnostics
-                .push(Diagnostic::warning("The index of clean instances was not updated", detail));
+        let notes =
+            RefreshNotes { clean: planned.observed, window: engine.refresh_window().size() };
+        let has_observed = !notes.clean.0.is_empty();
+        if self.access == IndexAccess::ReadWrite && (has_observed || notes.window != window) {
+            match context.estate.add_refresh_notes(notes, &reading.state).await {
+                Ok(()) => {}
+                Err(error) if has_observed => diagnostics.push(outdated_index(&error)),
+                Err(error) => tracing::info!(%error, "cannot note how many refreshes were quick"),
+            }
         }
         let skipped = planned.skipped.map(|skipped| describe(skipped, context.now()));
         diagnostics.extend(skipped.iter().map(|skipped| {
@@ -82,30 +89,43 @@ impl RefreshSettings {
         (planned.plan, diagnostics, verdict)
     }
 
-    /// The index to plan with, or `None` if the plan neither uses nor updates one.
-    pub(crate) async fn index(
+    pub(crate) async fn earlier(
         self,
         context: &OperationContext,
         options: &PlanOptions,
         suspected: &SuspectedDrift,
-    ) -> Option<CleanIndex> {
-        let reads_objects = options.refresh && options.mode != PlanMode::Destroy;
-        if !reads_objects || self == RefreshSettings::WITHOUT_INDEX {
-            return None;
+    ) -> Earlier {
+        if !options.refresh || self == RefreshSettings::WITHOUT_INDEX {
+            return Earlier::default();
         }
         // An index that cannot be read only makes the plan read more.
-        let stored = context
+        let RefreshNotes { mut clean, window } = context
             .estate
-            .clean_index()
+            .refresh_notes()
             .await
             .inspect_err(|error| tracing::warn!(%error, "cannot read which objects were unchanged"))
-            .ok()
-            .flatten();
-        let mut index =
-            stored.or_else(|| (self.scope != RefreshScope::All).then(CleanIndex::default))?;
-        index.forget_if(|address, read| suspected.outdates(address, read));
-        Some(index)
+            .unwrap_or_default();
+        let is_kept = self.scope != RefreshScope::All || !clean.0.is_empty();
+        clean.forget_if(|address, read| suspected.outdates(address, read));
+        Earlier { index: (is_kept && options.mode != PlanMode::Destroy).then_some(clean), window }
     }
+}
+
+/// What a plan takes from earlier ones.
+#[derive(Default)]
+pub(crate) struct Earlier {
+    /// `None` if the plan neither uses nor updates one.
+    index: Option<CleanIndex>,
+    /// How many refreshes were quick at once.
+    window: usize,
+}
+
+fn outdated_index(error: &StoreError) -> Diagnostic {
+    let detail = format!(
+        "This plan is not affected, but later plans with -refresh=changed will not know what it \
+         has read, including any drift: {error}."
+    );
+    Diagnostic::warning("The index of clean instances was not updated", detail)
 }
 
 fn forget_unsettled(index: &mut CleanIndex, reading: &EstateReading) {

@@ -15,6 +15,7 @@ use crate::applying::drift_log::DriftLog;
 use engine_evaluate::evaluation::input_tracking::InputTracking;
 use engine_evaluate::evaluation::{EvalContext, Operation};
 use engine_evaluate::inspection::{Basis, Inspection};
+use engine_evaluate::provider::concurrency::RefreshWindow;
 use engine_evaluate::provider::doubles::Doubles;
 use engine_evaluate::provider::pool::ProviderPool;
 use engine_model::environment::Environment;
@@ -46,6 +47,7 @@ pub struct Context {
     with_files: Option<Arc<SavedPlan>>,
     targets: Arc<[Target]>,
     drift_log: Option<Arc<dyn DriftLog>>,
+    refresh_window: RefreshWindow,
     busy: Mutex<()>,
 }
 
@@ -64,6 +66,7 @@ impl Context {
             with_files: None,
             targets: Arc::default(),
             drift_log: None,
+            refresh_window: RefreshWindow::default(),
             busy: Mutex::new(()),
         }
     }
@@ -78,6 +81,11 @@ impl Context {
     #[must_use]
     pub fn with_provider_inputs(self, provider_inputs: ProviderInputs) -> Context {
         Context { provider_inputs, ..self }
+    }
+
+    /// How many refreshes start at once, if their number adapts.
+    pub fn refresh_window(&self) -> &RefreshWindow {
+        &self.refresh_window
     }
 
     /// Sets the targets with which the plan to apply was made.
@@ -132,7 +140,11 @@ impl Context {
     }
 
     fn pool(&self) -> Arc<ProviderPool> {
-        Arc::new(ProviderPool::new(&self.environment, self.doubles.clone()))
+        Arc::new(ProviderPool::new(
+            &self.environment,
+            self.doubles.clone(),
+            self.refresh_window.clone(),
+        ))
     }
 
     fn planned(

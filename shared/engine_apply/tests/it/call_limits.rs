@@ -4,6 +4,7 @@ use crate::cloud::{Call, Cloud, Kind, LATENCY, many, most_at_once};
 use crate::harness::memory;
 use engine_apply::applying::ApplyOptions;
 use engine_model::plan::PlanMode;
+use engine_model::plan::options::{PlanOptions, Variables};
 use engine_transaction::transaction::Progress;
 use providers::limits::{CallLimit, CallLimits, RefreshConcurrency};
 use std::num::{NonZeroU32, NonZeroUsize};
@@ -71,6 +72,24 @@ fn a_service_that_throttles_gets_fewer_requests_than_at_a_fixed_parallelism() {
     let fixed = throttled(RefreshConcurrency::Fixed);
     let adaptive = throttled(RefreshConcurrency::Adaptive);
     assert!(2 * adaptive < fixed, "{adaptive} of {fixed}");
+}
+
+#[test]
+fn a_service_that_throttles_ends_the_window_of_an_earlier_plan() {
+    let cloud = Cloud::default();
+    let estate = cloud.estate(with(RefreshConcurrency::Adaptive));
+    let files = [("main.tf", &*many(BUCKET, 100))];
+    let (configuration, ..) = cloud.run(estate.plan_in(&files, &[], PlanMode::Normal));
+    cloud.run(estate.apply(files[0].1));
+    let context = estate.context(memory(&files));
+    let reached = || {
+        let state = Arc::new(estate.state());
+        cloud.run(context.plan(&configuration, Variables::new(), state, PlanOptions::default()));
+        context.refresh_window().size()
+    };
+    assert_eq!(reached(), 60);
+    cloud.state().rate = Some(5);
+    assert_eq!(reached(), 0);
 }
 
 #[test]

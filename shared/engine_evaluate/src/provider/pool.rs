@@ -2,7 +2,7 @@
 //! requested once. Calls that need no configuration share a spare process, which the first
 //! configuration then takes over.
 
-use crate::provider::concurrency::{AdaptiveRefreshes, Limiter};
+use crate::provider::concurrency::{AdaptiveRefreshes, Limiter, RefreshWindow};
 use crate::provider::doubles::Doubles;
 use crate::provider::open_ephemerals::OpenEphemerals;
 use engine_model::environment::Environment;
@@ -47,13 +47,17 @@ pub struct ProviderPool {
 }
 
 impl ProviderPool {
-    pub fn new(environment: &Environment, doubles: Arc<Doubles>) -> ProviderPool {
+    pub fn new(
+        environment: &Environment,
+        doubles: Arc<Doubles>,
+        window: RefreshWindow,
+    ) -> ProviderPool {
         let CallLimits { limits, refreshes } = environment.providers.call_limits();
         let clock = environment.clock.clone();
         ProviderPool {
             source: environment.providers.clone(),
             limiter: Limiter::new(limits),
-            adaptive: AdaptiveRefreshes::new(refreshes, environment.parallelism, clock),
+            adaptive: AdaptiveRefreshes::new(refreshes, environment.parallelism, window, clock),
             running: RwLock::default(),
             spare: RwLock::default(),
             borrowed: tokio::sync::RwLock::new(()),

@@ -1,5 +1,5 @@
-//! Keeps an estate's [`CleanIndex`] as an artifact. It is safe to delete: without it, every
-//! instance is read.
+//! Keeps what plans have learned about reading an estate's objects, as an artifact. It is safe to
+//! delete: without it, every instance is read, and few at first.
 
 use super::Estate;
 use engine_model::plan::clean::CleanIndex;
@@ -11,36 +11,42 @@ use std::collections::HashSet;
 /// Covered by the checksum, so an index in any other format counts as damaged.
 const FORMAT: &[u8] = b"plumbline clean index 1";
 
+/// What earlier plans have learned.
+#[derive(Debug, Default)]
+pub struct RefreshNotes {
+    pub clean: CleanIndex,
+    /// How many refreshes were quick at once.
+    pub window: usize,
+}
+
 impl Estate {
-    /// The index, or `None` if no plan has written one. A damaged one is empty.
+    /// The notes are empty if no plan has written any, or they are damaged.
     ///
     /// # Errors
     /// If the artifact cannot be read.
-    pub async fn clean_index(&self) -> Result<Option<CleanIndex>, StoreError> {
-        let Some(artifacts) = &self.artifacts else { return Ok(None) };
+    pub async fn refresh_notes(&self) -> Result<RefreshNotes, StoreError> {
+        let Some(artifacts) = &self.artifacts else { return Ok(RefreshNotes::default()) };
         let content = artifacts.get(&self.keys.clean_index()?).await?;
-        Ok(content.map(|content| decode(&content).unwrap_or_default()))
+        Ok(content.and_then(|content| decode(&content)).unwrap_or_default())
     }
 
-    /// Adds a plan's observations to the index, and drops the instances that `state` does not have.
+    /// Adds a plan's notes, and drops the instances that `state` does not have.
     ///
     /// # Errors
     /// If the artifact cannot be read or written.
-    pub async fn update_clean_index(
+    pub async fn add_refresh_notes(
         &self,
-        observed: CleanIndex,
+        new: RefreshNotes,
         state: &State,
     ) -> Result<(), StoreError> {
         let Some(artifacts) = &self.artifacts else { return Ok(()) };
-        if observed.0.is_empty() {
-            return Ok(());
-        }
         // Read the index again, because other plans may have written it while this one ran.
-        let mut index = self.clean_index().await?.unwrap_or_default();
-        index.merge(observed, self.clock.now());
+        let mut clean = self.refresh_notes().await?.clean;
+        clean.merge(new.clean, self.clock.now());
         let recorded: HashSet<_> = state.instances.keys().map(ToString::to_string).collect();
-        index.0.retain(|address, _| recorded.contains(address));
-        artifacts.put(&self.keys.clean_index()?, encode(&index).into(), PutMode::Overwrite).await
+        clean.0.retain(|address, _| recorded.contains(address));
+        let content = encode(&RefreshNotes { clean, ..new });
+        artifacts.put(&self.keys.clean_index()?, content.into(), PutMode::Overwrite).await
     }
 }
 
@@ -48,13 +54,19 @@ fn checksum(body: &[u8]) -> [u8; 32] {
     Sha256::new_with_prefix(FORMAT).chain_update(body).finalize().into()
 }
 
-fn encode(index: &CleanIndex) -> Vec<u8> {
+fn encode(notes: &RefreshNotes) -> Vec<u8> {
     // Strings and numbers always encode, and an empty body would be read as damaged.
-    let body = rmp_serde::to_vec(index).unwrap_or_default();
+    let mut body = rmp_serde::to_vec(&notes.clean).unwrap_or_default();
+    body.extend(rmp_serde::to_vec(&notes.window).unwrap_or_default());
     [&checksum(&body)[..], &body].concat()
 }
 
-fn decode(content: &[u8]) -> Option<CleanIndex> {
-    let (expected, body) = content.split_first_chunk()?;
-    (*expected == checksum(body)).then(|| rmp_serde::from_slice(body).ok())?
+fn decode(content: &[u8]) -> Option<RefreshNotes> {
+    let (expected, mut body) = content.split_first_chunk()?;
+    if *expected != checksum(body) {
+        return None;
+    }
+    let clean = rmp_serde::from_read(&mut body).ok()?;
+    // The window is optional.
+    Some(RefreshNotes { clean, window: rmp_serde::from_read(body).unwrap_or_default() })
 }

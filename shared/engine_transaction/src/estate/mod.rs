@@ -34,6 +34,7 @@ pub mod unaccepted_drift;
 mod workspaces;
 
 pub use adoption::{Adopted, AdoptionError};
+pub use clean_index::RefreshNotes;
 pub use copying::CopyError;
 pub use excerpt::Excerpt;
 pub use header::{EstateHeader, FirstContactError};

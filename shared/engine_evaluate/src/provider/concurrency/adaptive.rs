@@ -5,6 +5,7 @@ use super::windows::{Read, ReadId, Windows};
 use engine_model::environment::clock::Clock;
 use engine_model::hashing::HashMap;
 use providers::limits::RefreshConcurrency;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::oneshot;
 use values::address::ProviderConfigAddress;
@@ -13,9 +14,24 @@ use values::address::ProviderConfigAddress;
 /// 024 open files.
 const MAX_REFRESHES: usize = 128;
 
+/// How many refreshes were quick at once. An operation starts with this number, and updates it.
+#[derive(Clone, Debug, Default)]
+pub struct RefreshWindow(Arc<AtomicUsize>);
+
+impl RefreshWindow {
+    pub fn set(&self, size: usize) {
+        self.0.store(size, Ordering::Relaxed);
+    }
+
+    pub fn size(&self) -> usize {
+        self.0.load(Ordering::Relaxed)
+    }
+}
+
 /// The adaptive refreshes of one operation.
 pub(crate) struct AdaptiveRefreshes {
     clock: Arc<dyn Clock>,
+    window: RefreshWindow,
     state: Mutex<State>,
 }
 
@@ -35,16 +51,17 @@ impl AdaptiveRefreshes {
     pub(crate) fn new(
         setting: RefreshConcurrency,
         parallelism: usize,
+        window: RefreshWindow,
         clock: Arc<dyn Clock>,
     ) -> Option<Arc<AdaptiveRefreshes>> {
-        let maximum = match setting {
+        let (maximum, window) = match setting {
             RefreshConcurrency::Fixed => return None,
-            RefreshConcurrency::Adaptive => MAX_REFRESHES.max(parallelism),
-            RefreshConcurrency::OnlyFewer => parallelism,
+            RefreshConcurrency::Adaptive => (MAX_REFRESHES.max(parallelism), window),
+            RefreshConcurrency::OnlyFewer => (parallelism, RefreshWindow::default()),
         };
-        let windows = Windows::new(parallelism.max(1), maximum.max(1));
+        let windows = Windows::new(parallelism.max(1), window.size(), maximum.max(1));
         let state = Mutex::new(State { windows, waiting: HashMap::default() });
-        Some(Arc::new(AdaptiveRefreshes { clock, state }))
+        Some(Arc::new(AdaptiveRefreshes { clock, window, state }))
     }
 
     /// Waits until an object of this type may be read.
@@ -87,7 +104,9 @@ impl RefreshSlot {
     /// nothing about the service.
     pub(crate) fn found(self) {
         let now = self.refreshes.clock.elapsed();
-        self.refreshes.state().windows.measure(self.id, now);
+        let windows = &mut self.refreshes.state().windows;
+        windows.measure(self.id, now);
+        self.refreshes.window.set(windows.reached());
     }
 }
 

@@ -6,6 +6,7 @@ mod limiter;
 mod services;
 mod windows;
 
+pub use adaptive::RefreshWindow;
 pub(crate) use adaptive::{AdaptiveRefreshes, RefreshSlot};
 pub(crate) use limiter::{LimitPermits, Limiter};
 pub use services::is_cloud_provider;

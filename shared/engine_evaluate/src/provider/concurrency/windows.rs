@@ -38,8 +38,10 @@ pub(super) struct Read {
 pub(super) struct ReadId(u64);
 
 pub(super) struct Windows {
-    /// The total at the start.
+    /// The least total.
     parallelism: usize,
+    /// The total that an earlier plan has reached.
+    earlier: usize,
     maximum: usize,
     /// The quick reads that count towards the total.
     quick: usize,
@@ -114,9 +116,10 @@ impl OwnWindow {
 }
 
 impl Windows {
-    pub(super) fn new(parallelism: usize, maximum: usize) -> Windows {
+    pub(super) fn new(parallelism: usize, earlier: usize, maximum: usize) -> Windows {
         Windows {
             parallelism,
+            earlier,
             maximum,
             quick: 0,
             services: HashMap::default(),
@@ -148,9 +151,8 @@ impl Windows {
         if total >= self.maximum || self.waiting.is_empty() {
             return None;
         }
-        let has_shared_room = total < self.parallelism
-            || total < self.parallelism + self.quick / QUICK_READS_PER_STEP
-                && !self.are_many_late(now);
+        let has_shared_room =
+            total < self.parallelism || total < self.shared_total() && !self.are_many_late(now);
         let (_, id) = self
             .waiting
             .iter()
@@ -171,6 +173,16 @@ impl Windows {
         self.services.get_mut(&read.service)?.running += 1;
         self.running.insert(id, Running { read, started: now, is_slow: false });
         Some(id)
+    }
+
+    fn shared_total(&self) -> usize {
+        let grown = self.parallelism + self.quick / QUICK_READS_PER_STEP;
+        grown.max(self.earlier).min(self.maximum)
+    }
+
+    /// The total with which the next plan may start. After a slow read, it has to grow its own.
+    pub(super) fn reached(&self) -> usize {
+        if self.slowed.is_empty() { self.shared_total() } else { 0 }
     }
 
     /// Adapts to the duration of a running read that has just ended, and to the others that have

@@ -5,18 +5,21 @@ mod limits;
 mod parents;
 mod property;
 mod reads;
+mod refresh_window;
 mod updates;
 mod validation_reads;
 
 use crate::OperationContext;
 use crate::apply::{ApplyOutcome, ApplyRequest, CallTiming, PlanToApply, apply};
-use crate::plan::PlanKind;
+use crate::plan::{PlanKind, PlanRequest};
+use crate::refresh::{IndexAccess, RefreshSettings};
 use crate::tests::usual_requests::{to_apply, to_plan};
 use cloud::{Cloud, World};
 use engine_model::environment::Environment;
 use engine_model::environment::clock::Clock;
 use engine_model::environment::random::Random;
 use engine_model::environment::stop::{Deadline, Stop};
+use engine_model::plan::clean::RefreshScope;
 use engine_model::record_format::key::EstateName;
 use engine_model::saved_plan::HmacKey;
 use engine_model::source::{self, Modules};
@@ -85,8 +88,9 @@ impl Fixture {
             source::read(&LoadInputs::new(&*files), Modules::All, Queries::Ignored);
         assert!(diagnostics.is_empty(), "{diagnostics:?}\n{configuration}");
         self.context.environment.files = files;
-        let planned =
-            crate::plan::plan(&self.context, to_plan(source), PlanKind::Ordinary).await.unwrap();
+        let refresh = RefreshSettings { scope: RefreshScope::All, access: IndexAccess::ReadWrite };
+        let request = PlanRequest { refresh, ..to_plan(source) };
+        let planned = crate::plan::plan(&self.context, request, PlanKind::Ordinary).await.unwrap();
         assert!(!planned.diagnostics.has_errors(), "{:?}\n{configuration}", planned.diagnostics);
         planned.saved.encode(&self.key).await.unwrap().bytes.to_vec()
     }

@@ -12,7 +12,7 @@ use tokio::sync::Barrier;
 
 const THINGS: usize = 8;
 /// Only the objects of some providers are read early.
-const AS_AWS: &str =
+pub(super) const AS_AWS: &str =
     "terraform {\nrequired_providers {\ncloud = { source = \"hashicorp/aws\" }\n}\n}\n";
 
 /// Each thing after the first refers to its entry of `parents`.
