@@ -14,3 +14,6 @@ pub mod editing;
 pub mod estate;
 pub mod recorder;
 pub mod transaction;
+
+/// How many records a command writes or deletes at once.
+const WRITES_AT_ONCE: usize = 64;

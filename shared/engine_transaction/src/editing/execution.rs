@@ -2,6 +2,7 @@
 
 use super::dependencies::Renames;
 use super::{Edit, Edits};
+use crate::WRITES_AT_ONCE;
 use crate::recorder::{RecordError, Recorder, Step};
 use crate::transaction::Executing;
 use engine_model::object::{ObjectStatus, StoredObject};
@@ -10,9 +11,6 @@ use engine_model::state::inherited_dependencies::{Records, heirs};
 use futures::stream::{self, StreamExt};
 use std::sync::Arc;
 use values::address::ResourceInstance;
-
-/// How many records are written at once.
-const PARALLELISM: usize = 64;
 
 impl Edits {
     /// Writes the edits and returns the errors. One failed edit does not stop the others.
@@ -52,7 +50,7 @@ impl Edits {
                 let recorder = &*recorder;
                 async move { carry_out(recorder, address, edit, recorded).await }
             })
-            .buffer_unordered(PARALLELISM)
+            .buffer_unordered(WRITES_AT_ONCE)
             .collect()
             .await;
         let mut errors: Vec<RecordError> = written.into_iter().filter_map(Result::err).collect();
@@ -82,7 +80,7 @@ async fn relabel<'s>(
 /// Writes records that need not be claimed. Returns the errors.
 async fn refresh_all(recorder: &dyn Recorder, records: Records<'_>) -> Vec<RecordError> {
     let writes: Vec<_> = records.iter().map(|(at, state)| recorder.refresh(at, state)).collect();
-    let written: Vec<_> = stream::iter(writes).buffer_unordered(PARALLELISM).collect().await;
+    let written: Vec<_> = stream::iter(writes).buffer_unordered(WRITES_AT_ONCE).collect().await;
     written.into_iter().filter_map(Result::err).collect()
 }
 

@@ -1,6 +1,7 @@
 //! Puts records back as they were in an earlier state.
 
 use super::{Edits, identifier};
+use crate::WRITES_AT_ONCE;
 use crate::estate::EstateReading;
 use crate::estate::history::{ChangeKind, RecordChange, Selection, Subject, instance_differences};
 use crate::recorder::{OutputsWritten, RecordError, Recorder, Step};
@@ -15,8 +16,6 @@ use std::sync::Arc;
 use values::Value;
 use values::address::{ResourceInstance, ResourceMode};
 
-/// How many records are written at once.
-const PARALLELISM: usize = 16;
 /// IDs that providers give to every object of a type. For example, each `random_password` has the
 /// ID `none`.
 const PLACEHOLDER_IDS: [&str; 5] = ["", "-", "none", "static", "id-attribute-not-set"];
@@ -252,7 +251,7 @@ impl Restoration {
             .map(|(a, state)| recorder.write(a, state, Step::Done))
             .collect();
         let mut results: Vec<_> =
-            stream::iter(writes).buffer_unordered(PARALLELISM).collect().await;
+            stream::iter(writes).buffer_unordered(WRITES_AT_ONCE).collect().await;
         if let Some(outputs) = &self.outputs {
             results.push(match recorder.write_outputs(&now.outputs, outputs).await {
                 Ok(OutputsWritten::OthersWereFirst) => Err(RecordError::new(

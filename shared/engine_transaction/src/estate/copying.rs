@@ -2,6 +2,7 @@
 //! before it is unsealed, and an interrupted copy can be resumed.
 
 use super::{Estate, EstateError, EstateHeader, Journals, Swapped, swap, swap_instance};
+use crate::WRITES_AT_ONCE;
 use bytes::Bytes;
 use engine_model::environment::identifiers::PlanId;
 use engine_model::record_format::body::Seal;
@@ -9,9 +10,6 @@ use futures::stream::{self, StreamExt, TryStreamExt};
 use records::{Key, Record, StoreError, Version};
 use std::collections::BTreeMap;
 use values::remedy::PLUMB;
-
-/// How many records are copied at once.
-const PARALLELISM: usize = 16;
 
 /// An estate cannot be copied.
 #[derive(Debug, thiserror::Error)]
@@ -120,7 +118,7 @@ impl Estate {
         target.remove_other_plan_key(&arriving, bodies.get(&self.keys.plan_key()?)).await?;
         stream::iter(&bodies)
             .map(|(key, record)| self.copy_one(target, key, record))
-            .buffer_unordered(PARALLELISM)
+            .buffer_unordered(WRITES_AT_ONCE)
             .try_collect::<()>()
             .await?;
         self.verify(target, &bodies).await?;
@@ -239,7 +237,7 @@ impl Estate {
         let entries = self.store.list(prefix).await?;
         stream::iter(entries.into_iter().filter(|entry| entry.key != estate_key))
             .map(|entry| async move { self.store.delete(&entry.key, &entry.version).await })
-            .buffer_unordered(PARALLELISM)
+            .buffer_unordered(WRITES_AT_ONCE)
             .try_collect::<()>()
             .await
     }

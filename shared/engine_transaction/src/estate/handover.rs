@@ -2,6 +2,7 @@
 //! state, or give it back.
 
 use super::{Estate, EstateError, EstateHeader};
+use crate::WRITES_AT_ONCE;
 use bytes::Bytes;
 use engine_model::checks::CheckedName;
 use engine_model::environment::identifiers::hexadecimal;
@@ -13,9 +14,6 @@ use engine_model::source::DialectChoice;
 use engine_model::state::State;
 use futures::stream::{self, StreamExt, TryStreamExt};
 use records::{Key, PutMode};
-
-/// How many records are removed at once.
-const PARALLELISM: usize = 16;
 
 impl EstateHeader {
     /// The random id by which the pointer left in Terraform's state names these records. The
@@ -166,7 +164,7 @@ impl Estate {
         entries.retain(|entry| entry.key != header_key && !entry.key.as_str().starts_with(&listed));
         stream::iter(entries)
             .map(|entry| async move { self.store.delete(&entry.key, &entry.version).await })
-            .buffer_unordered(PARALLELISM)
+            .buffer_unordered(WRITES_AT_ONCE)
             .try_collect::<()>()
             .await?;
         self.delete_snapshot().await?;

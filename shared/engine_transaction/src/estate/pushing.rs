@@ -6,6 +6,7 @@ use super::reading::OnDamage;
 use super::{
     Estate, EstateError, EstateHeader, EstateReading, Swapped, TakeOverError, swap, swap_instance,
 };
+use crate::WRITES_AT_ONCE;
 use crate::estate::history::{Checkpoint, Losses};
 use bytes::Bytes;
 use engine_model::environment::identifiers::{PlanId, Principal, RunId, WriteId};
@@ -23,9 +24,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use values::address::ResourceInstance;
 use values::remedy::PLUMB;
-
-/// How many records are written at once.
-const PARALLELISM: usize = 16;
 
 /// A state cannot be pushed.
 #[derive(Debug, thiserror::Error)]
@@ -168,7 +166,7 @@ impl Estate {
         };
         stream::iter(&writes)
             .map(|write| self.carry_out(write))
-            .buffer_unordered(PARALLELISM)
+            .buffer_unordered(WRITES_AT_ONCE)
             .try_collect::<()>()
             .await?;
         let now = self.recorded(&header, OnDamage::Fail).await?;

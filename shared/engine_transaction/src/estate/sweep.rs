@@ -1,4 +1,5 @@
 use super::{Estate, EstateError, EstateHeader, EstateReading, RecordFacts};
+use crate::WRITES_AT_ONCE;
 use engine_model::record_format::body::{RecordKind, TransactionBody, decode};
 use futures::future::join_all;
 use futures::stream::{self, StreamExt};
@@ -10,8 +11,6 @@ use values::address::ResourceInstance;
 const MAX_REMOVED_RECORDS: usize = 1000;
 /// The most transactions that one cleanup examines. Each costs a request.
 const MAX_TRANSACTIONS: usize = 8;
-/// How many records are removed at once.
-const PARALLELISM: usize = 64;
 
 impl Estate {
     /// Removes records that no unexpired plan can refer to: tombstones and other records without an
@@ -39,7 +38,7 @@ impl Estate {
                 self.store.delete(&self.keys.instance(address)?, &facts.version).await
             })
             .collect();
-        let mut removals = stream::iter(removals).buffer_unordered(PARALLELISM);
+        let mut removals = stream::iter(removals).buffer_unordered(WRITES_AT_ONCE);
         while let Some(removal) = removals.next().await {
             if let Err(error) = removal {
                 tracing::debug!(%error, "an old tombstone was not removed");

@@ -4,6 +4,7 @@
 use super::foreign::set_file_fields;
 use super::snapshot::Part;
 use super::{Estate, EstateError, EstateHeader, Swapped, swap, swap_instance};
+use crate::WRITES_AT_ONCE;
 use bytes::Bytes;
 use engine_model::environment::identifiers::{Principal, RunId};
 use engine_model::foreign_fields::ForeignFields;
@@ -15,9 +16,6 @@ use futures::stream::{self, StreamExt, TryStreamExt};
 use records::{Key, StoreError, Version};
 use std::collections::BTreeMap;
 use values::remedy::PLUMB;
-
-/// How many records are written at once.
-const PARALLELISM: usize = 16;
 
 /// A state cannot be migrated.
 #[derive(Debug, thiserror::Error)]
@@ -106,7 +104,7 @@ impl Estate {
                     Swapped::Lost(_) => Err(self.not_as_written(key)),
                 }
             })
-            .buffer_unordered(PARALLELISM)
+            .buffer_unordered(WRITES_AT_ONCE)
             .try_collect::<()>()
             .await?;
         self.verify_taken_over(&bodies).await?;

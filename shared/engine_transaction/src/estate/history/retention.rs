@@ -5,6 +5,7 @@ use super::head::{Head, number_of, summary_in};
 use super::log::{HistoryLog, Replay, StoredEntry};
 use super::recording::{Checkpoint, Extent};
 use super::{HistoryError, Selection};
+use crate::WRITES_AT_ONCE;
 use crate::estate::{Estate, EstateError, EstateHeader, Swapped, swap_instance};
 use engine_model::environment::identifiers::{Principal, RunId, WriteId};
 use engine_model::record_format::body::fields::HISTORY_RETENTION;
@@ -13,8 +14,6 @@ use futures::stream::{self, StreamExt, TryStreamExt};
 use records::{Key, StoreError, Version};
 
 const DEFAULT_RETENTION: i64 = 90 * 24 * 60 * 60;
-/// How many entries are deleted at once.
-const PARALLELISM: usize = 16;
 
 impl EstateHeader {
     /// How many seconds the history keeps a value after it was replaced.
@@ -164,7 +163,7 @@ impl Estate {
         let count = entries.len();
         stream::iter(entries)
             .map(|(key, version)| async move { self.store.delete(&key, &version).await })
-            .buffer_unordered(PARALLELISM)
+            .buffer_unordered(WRITES_AT_ONCE)
             .try_collect::<()>()
             .await?;
         Ok(count)

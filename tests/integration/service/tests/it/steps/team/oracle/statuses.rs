@@ -2,7 +2,7 @@
 
 use super::super::files::estate_named;
 use super::super::git::{ESTATES, Git, position};
-use super::{Oracle, Run};
+use super::{EstateHistory, Oracle, Run};
 use run_model::codes::SUPERSEDED;
 use run_model::reference::Outcome;
 use std::collections::BTreeSet;
@@ -148,8 +148,11 @@ impl Oracle {
                 self.count("queued commits that are not applied");
             }
             estates.retain(|estate| {
-                let endings = &self.estates[*estate].endings;
+                let EstateHistory { endings, knowledge, rollback_request, .. } =
+                    &self.estates[*estate];
+                // A rolled-back estate plans no later commit, so it cannot rule one out.
                 git.changes(commit, *estate)
+                    || (rollback_request.is_some() && knowledge.is_doubtful(commit))
                     || endings.passed_over.last() >= Some(&commit)
                     || endings.unsuccessful.last() >= Some(&commit)
             });
