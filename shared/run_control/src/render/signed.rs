@@ -94,11 +94,13 @@ pub(super) async fn render(
     if job.has_no_cause {
         own_hold.extend([HoldReason::Unconfirmed]);
     }
-    for reason in own_hold.iter() {
-        if let HoldReason::Renamed(predecessor) = reason {
-            let note = |record: &mut EstateRecord| record.predecessor = Some(predecessor.clone());
-            step.states.change_estate_record(&job.id.estate, note).await?;
-        }
+    if let Some(predecessor) = &step.origin()?.predecessor {
+        // The run's latest plan decides, because another run may have applied since its first.
+        let is_held = own_hold.contains(&HoldReason::Renamed(predecessor.clone()));
+        let note = |record: &mut EstateRecord| {
+            record.predecessor = is_held.then(|| predecessor.clone());
+        };
+        step.states.change_estate_record(&job.id.estate, note).await?;
     }
     facts.has_only_commands = PlannedCommands::from_plan(plan).follow_files;
     facts.has_objection = !own_hold.is_empty() || has_objection(step.origin()?, plan);

@@ -35,6 +35,9 @@ const LATE_REPORTS: [u64; 6] = [910_164, 910_102, 910_198, 930_107, 930_519, 930
 const MIXED_PUSHES: [u64; 2] = [930_203, 930_378];
 /// Seeds in which one push is a rollback for only some of its estates.
 const MIXED_ROLLOUTS: [u64; 1] = [941_157];
+/// Seeds in which a reader follows a later commit's outputs, and a renamed estate is applied while
+/// another of its runs plans.
+const OVERLAPS: [u64; 2] = [2_200_033, 2_200_198];
 const SOAK: Range<u64> = 0..200;
 const ACTIONS: usize = 5;
 /// The most scheduled checks after the last action that may still start a run.
@@ -267,6 +270,7 @@ fn seeds() -> Vec<u64> {
                 &LATE_REPORTS,
                 &MIXED_PUSHES,
                 &MIXED_ROLLOUTS,
+                &OVERLAPS,
             ];
             GATE.chain(found.concat()).collect()
         }
