@@ -150,6 +150,18 @@ pub(crate) fn defer() {
     );
 }
 
+/// Lets an edit of many records finish after one signal, because a plan from half of a move would
+/// replace the other half. The second ends the process.
+pub(crate) fn finish_edit() {
+    exit_at_second(
+        Stop::new(),
+        [
+            "\nInterrupt received.\nPlease wait for plumb to finish the edit. Interrupt again to exit now.\n",
+            "\nTwo interrupts received. Exiting immediately. Run the same command again before you plan.\n",
+        ],
+    );
+}
+
 /// Lets a trial delete its objects after one signal. The second ends the process.
 pub(crate) fn stop_trial(stop: Stop) {
     exit_at_second(

@@ -40,6 +40,7 @@ async fn relocate_objects(session: &Session, flags: &Flags) -> Result<u8, Failur
         return Ok(0);
     }
     editable.back_up(session, flags).await?;
+    crate::signals::finish_edit();
     let editor = editable.editor(session);
     let edited = editor.edit(|reading| relocate(reading, &source, &target)).await?;
     let (moved, complete) = record_edit::report(session, edited);

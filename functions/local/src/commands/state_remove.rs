@@ -53,6 +53,7 @@ async fn remove(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         return Ok(0);
     }
     editable.back_up(session, flags).await?;
+    crate::signals::finish_edit();
     let editor = editable.editor(session);
     let edited = editor.edit(decide).await?;
     let (forgotten, complete) = record_edit::report(session, edited);

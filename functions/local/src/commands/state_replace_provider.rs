@@ -41,6 +41,7 @@ async fn replace(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         return Ok(0);
     }
     editable.back_up(session, flags).await?;
+    crate::signals::finish_edit();
     let editor = editable.editor(session);
     let edited = editor.edit(|reading| Ok(replace_provider(&reading.state, &from, &to))).await?;
     let (replaced, complete) = record_edit::report(session, edited);

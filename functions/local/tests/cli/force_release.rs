@@ -1,15 +1,21 @@
 //! `plumb force-release`: releasing a crashed run's claims before its lease expires.
 
 use crate::scene::{Scene, flat};
+use rustix::process::{Pid, Signal, kill_process};
+use std::sync::{Arc, Once, OnceLock};
 use test_servers::BucketServer;
 
-fn scene(server: &BucketServer) -> Scene {
-    let project = format!(
-        "[store.s3]\nbucket = \"{}\"\nbucket_owner = \"{}\"\nregion = \"us-east-1\"\nendpoint = \"{}\"\npath_style = true\n[estates.production]\ndirectory = \".\"\n",
+pub(crate) fn store_table(server: &BucketServer) -> String {
+    format!(
+        "[store.s3]\nbucket = \"{}\"\nbucket_owner = \"{}\"\nregion = \"us-east-1\"\nendpoint = \"{}\"\npath_style = true\n",
         BucketServer::BUCKET,
         BucketServer::OWNER,
         server.endpoint()
-    );
+    )
+}
+
+fn scene(server: &BucketServer) -> Scene {
+    let project = store_table(server) + "[estates.production]\ndirectory = \".\"\n";
     let main = "resource \"terraform_data\" \"a\" {\n  count = 3\n  input = \"old\"\n}\n";
     Scene::new(&[("main.tf", main), ("plumb.toml", &project)])
 }
@@ -53,4 +59,26 @@ fn what_a_dead_run_has_claimed_is_released_by_a_person() {
     scene.run(&["force-release", "-force", &plan]).assert_refused("No run is active");
     let runs = scene.succeed(&["runs", "list", "-json"]).stdout;
     assert!(runs.contains(&format!("the lease of the plan {plan}")), "{runs}");
+}
+
+#[test]
+fn an_interrupted_move_finishes_and_leaves_nothing_to_release() {
+    let server = BucketServer::start();
+    let scene = scene(&server);
+    scene.succeed(&["apply", "-auto-approve"]);
+    let pid = Arc::new(OnceLock::new());
+    let (moving, once) = (pid.clone(), Once::new());
+    server.intercept(move |request| {
+        if request.is_write() && request.key.contains("data.b") {
+            once.call_once(|| kill_process(*moving.wait(), Signal::INT).unwrap());
+        }
+        None
+    });
+    let child = scene.command(&["state", "mv", "terraform_data.a", "terraform_data.b"]).spawn();
+    let child = child.unwrap();
+    pid.set(Pid::from_child(&child)).unwrap();
+    let output = child.wait_with_output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    assert!(String::from_utf8_lossy(&output.stderr).contains("finish the edit"), "{output:?}");
+    assert_eq!(scene.succeed(&["state", "list"]).stdout.matches("terraform_data.b[").count(), 3);
 }
