@@ -127,6 +127,16 @@ struct Conversion {
     converted: Value,
 }
 
+impl Conversion {
+    /// Equal values can differ in the parts that are concealed.
+    fn is_of(&self, argument: &Value) -> bool {
+        let is_concealed = |value: &Value| value.deep_marks().contains(Marks::CONCEALED);
+        self.given == *argument
+            && (!is_concealed(&self.given) && !is_concealed(argument)
+                || self.given.marked_paths() == argument.marked_paths())
+    }
+}
+
 fn argument(
     context: &EvalContext,
     module: &ModuleInstance,
@@ -154,7 +164,7 @@ fn argument(
     context.keep_reads(reader, reads);
     // Attributes that the type does not have are dropped with their marks.
     let converted = match last_conversion {
-        Some(last) if last.given == argument_value => Ok(last.converted.clone()),
+        Some(last) if last.is_of(&argument_value) => Ok(last.converted.clone()),
         _ => variable.constraint.apply(&argument_value).inspect(|converted| {
             let given = argument_value.clone();
             *last_conversion = Some(Conversion { given, converted: converted.clone() });

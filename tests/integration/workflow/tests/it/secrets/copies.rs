@@ -144,3 +144,32 @@ data "test_ticket" "encoded" {{
         estate.run_with(&["plan"], &CLOUD).assert_failed(&["got (sensitive value)"]);
     }
 }
+
+#[test]
+fn of_two_equal_arguments_of_a_module_only_the_one_with_a_copy_is_hidden() {
+    for order in ["local.plain, local.secret", "local.secret, local.plain"] {
+        let estate = Estate::new(ECHO);
+        run_hidden(&estate, &["apply", "-auto-approve"]);
+        estate.write(
+            "m/main.tf",
+            "variable \"v\" { type = string }\nresource \"terraform_data\" \"r\" { input = var.v }",
+        );
+        estate.configure(&format!(
+            r#"{ECHO}
+resource "terraform_data" "new" {{}}
+locals {{
+  secret = "${{terraform_data.new.id}}-${{terraform_data.first.output.secret}}"
+  plain  = "${{terraform_data.new.id}}-public"
+}}
+module "m" {{
+  source = "./m"
+  count  = 2
+  v      = [{order}][count.index]
+}}
+"#
+        ));
+        run_hidden(&estate, &["init"]);
+        let plan = run_hidden(&estate, &["plan"]).stdout;
+        assert_eq!(plan.matches("input  = (sensitive value)").count(), 1, "{plan}");
+    }
+}
