@@ -18,6 +18,17 @@ pub(crate) async fn assert(terms: Option<&ContractTerms>) -> Result<Vec<Diagnost
     Ok(warnings(notes))
 }
 
+/// Checks the contract, if there is one, for an identity that only plans. Returns its warnings.
+///
+/// # Errors
+/// If the store violates the contract.
+pub(crate) async fn assert_readable(
+    terms: Option<&ContractTerms>,
+) -> Result<Vec<Diagnostic>, RunError> {
+    let Some(terms) = terms else { return Ok(Vec::new()) };
+    Ok(warnings(contract::assert(&*terms.contract, Access::Read, &terms.waivers).await?))
+}
+
 /// Creates the estate if it does not exist. Returns no header if the credentials are read-only. The
 /// first apply then creates the estate, and the plan is still valid.
 ///

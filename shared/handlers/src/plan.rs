@@ -2,7 +2,7 @@
 
 use crate::bucket_upkeep;
 use crate::context::OperationContext;
-use crate::contract::first_contact;
+use crate::contract::{assert_readable, first_contact};
 use crate::drift::{ConfiguredCollector, complete_plan};
 use crate::other_runs;
 use crate::owed_actions::{self, OwedActions};
@@ -37,9 +37,9 @@ use values::address::ResourceInstance;
 /// What a plan does if its estate does not exist yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MissingEstate {
-    /// It creates the estate, which checks the store and gives the plan a lineage.
+    /// It creates the estate, which gives the plan a lineage.
     Create,
-    /// It leaves that to the first apply.
+    /// It only checks the store, and leaves the rest to the first apply.
     Leave,
 }
 
@@ -286,21 +286,24 @@ pub(crate) async fn first_reading(
     new_estate: NewEstate,
     missing_estate: MissingEstate,
 ) -> Result<(EstateReading, Vec<Diagnostic>), RunError> {
-    let mut noticed = Vec::new();
     let mut reading = read_checked(context, source, new_estate).await?;
-    if reading.header.is_none() && missing_estate == MissingEstate::Create {
-        let (header, found) = first_contact(&context.estate, context.contract.as_ref()).await?;
-        noticed = found;
-        if let Some(header) = &header {
-            let mut state = (*reading.state).clone();
-            state.lineage = Some(header.lineage.clone());
-            state.serial = header.serial;
-            reading.state = Arc::new(state);
+    let contract = context.contract.as_ref();
+    let noticed = match (&reading.header, missing_estate) {
+        (Some(header), _) => {
+            Vec::from_iter(bucket_upkeep::before_writing(&context.estate, header).await?)
         }
-        reading.header = header;
-    } else if let Some(header) = &reading.header {
-        noticed.extend(bucket_upkeep::before_writing(&context.estate, header).await?);
-    }
+        (None, MissingEstate::Leave) => assert_readable(contract).await?,
+        (None, MissingEstate::Create) => {
+            let (header, noticed) = first_contact(&context.estate, contract).await?;
+            if let Some(header) = &header {
+                let state = Arc::make_mut(&mut reading.state);
+                state.lineage = Some(header.lineage.clone());
+                state.serial = header.serial;
+            }
+            reading.header = header;
+            noticed
+        }
+    };
     Ok((reading, noticed))
 }
 

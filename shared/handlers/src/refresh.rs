@@ -13,6 +13,7 @@ use engine_model::verdict::{Outcome, Stage, Verdict};
 use engine_transaction::estate::{EstateReading, RefreshNotes};
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::module::Configuration;
+use providers::limits::RefreshConcurrency;
 use records::StoreError;
 use std::sync::Arc;
 
@@ -95,7 +96,10 @@ impl RefreshSettings {
         options: &PlanOptions,
         suspected: &SuspectedDrift,
     ) -> Earlier {
-        if !options.refresh || self == RefreshSettings::WITHOUT_INDEX {
+        let uses_index =
+            self != RefreshSettings::WITHOUT_INDEX && options.mode != PlanMode::Destroy;
+        let refreshes = context.environment.providers.call_limits().refreshes;
+        if !options.refresh || (!uses_index && refreshes != RefreshConcurrency::Adaptive) {
             return Earlier::default();
         }
         // An index that cannot be read only makes the plan read more.
@@ -107,7 +111,7 @@ impl RefreshSettings {
             .unwrap_or_default();
         let is_kept = self.scope != RefreshScope::All || !clean.0.is_empty();
         clean.forget_if(|address, read| suspected.outdates(address, read));
-        Earlier { index: (is_kept && options.mode != PlanMode::Destroy).then_some(clean), window }
+        Earlier { index: (uses_index && is_kept).then_some(clean), window }
     }
 }
 

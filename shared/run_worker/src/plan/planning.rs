@@ -57,6 +57,10 @@ pub(super) async fn plan(
     let advice = if kind.has_chosen_targets() { request.options.targeting_warning() } else { None };
     let targets = request.options.targets.clone();
     let Prepared { context, source, warnings, inputs, checkout, .. } = prepared;
+    if purpose != Purpose::Apply {
+        // Nothing of this plan will be written to the records.
+        context.contract = None;
+    }
     // A check can print any value of the state, also of a data source that no change shows.
     if !deployment.checks_of(&step.run.estate.0).is_empty() {
         context.environment.hooks.push(step.redactor.observer());

@@ -2,6 +2,8 @@
 
 use super::rollouts::plumb;
 use super::team::{Team, assert_says, waits_for};
+use crate::force_release::store_table;
+use test_servers::BucketServer;
 
 pub(super) fn network(vpc: &str, note: &str) -> String {
     format!(
@@ -116,6 +118,18 @@ fn a_new_estate_has_no_records_until_its_first_apply() {
     assert!(!records.exists());
     team.apply("network");
     assert!(records.exists());
+}
+
+#[test]
+fn a_first_plan_checks_the_store_before_it_asks_for_approval() {
+    let server = BucketServer::start();
+    server.unset("versioning");
+    let team = Team::with_store(&store_table(&server), &[("network", "", "")]);
+    team.push(&[("network", &network("old", ""))]);
+    let ended = team.run_where("network", |run| {
+        run["status"] == "failed" || run["status"] == "waiting_for_approval"
+    });
+    assert_eq!(ended["code"], "contract", "{ended:#}");
 }
 
 #[test]
