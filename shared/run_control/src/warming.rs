@@ -15,8 +15,8 @@ use tokio::time::timeout;
 const MIN_CONCURRENCY: u64 = 100;
 /// The wait for a response that Lambda gives at once.
 const LAMBDA_TIMEOUT: Duration = Duration::from_secs(1);
-/// The wait for a worker that unpacks.
-const WORKER_TIMEOUT: Duration = Duration::from_secs(15);
+/// The wait for a worker that unpacks. It is long, because a plan would begin that work again.
+const WORKER_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Warms the workers of one estate.
 pub(crate) struct Warmer<'a> {
