@@ -102,8 +102,13 @@ impl Oracle {
             let is_proposed = is_queued
                 || hosted.pull_requests.iter().any(|request| request.commits.contains(&commit));
             for estate in self.estates_of_status(&context) {
+                // A commit from before a rename has nothing to apply under the new name.
+                let name = git.layout(commit).names.for_estate(estate);
+                let is_undefined = context.strip_prefix("plumbline/").is_some_and(|own| {
+                    own != name && git.layout(git.head).names.for_estate(estate) == own
+                });
                 assert!(
-                    is_proposed || self.has_arrived(git, commit, estate),
+                    is_proposed || is_undefined || self.has_arrived(git, commit, estate),
                     "{context} is green, but commit {commit} was not applied"
                 );
                 let stays_red = context != "plumbline"
