@@ -42,6 +42,7 @@ mod links;
 mod local_drift;
 mod logging;
 mod login;
+mod memory;
 mod migrate;
 mod migrate_store;
 mod module_test_cleanup;

@@ -36,6 +36,7 @@ pub(crate) use expansion::evaluate_expansion_in_parts;
 pub use expansion::{Expansion, RepetitionData, evaluate_expansion, evaluate_import_for_each};
 pub use impure::Site;
 pub use kept_outputs::KeptOutputs;
+pub use named_values::are_identical;
 pub use permits::Permit;
 pub use read_logs::Reader;
 pub use scope::{ModuleScope, unsupported_attribute, unsupported_in_block};

@@ -127,14 +127,10 @@ struct Conversion {
     converted: Value,
 }
 
-impl Conversion {
-    /// Equal values can differ in the parts that are concealed.
-    fn is_of(&self, argument: &Value) -> bool {
-        let is_concealed = |value: &Value| value.deep_marks().contains(Marks::CONCEALED);
-        self.given == *argument
-            && (!is_concealed(&self.given) && !is_concealed(argument)
-                || self.given.marked_paths() == argument.marked_paths())
-    }
+/// Whether two values are equal, and also concealed in the same parts.
+pub fn are_identical(a: &Value, b: &Value) -> bool {
+    let is_concealed = |value: &Value| value.deep_marks().contains(Marks::CONCEALED);
+    a == b && (!is_concealed(a) && !is_concealed(b) || a.marked_paths() == b.marked_paths())
 }
 
 fn argument(
@@ -164,7 +160,7 @@ fn argument(
     context.keep_reads(reader, reads);
     // Attributes that the type does not have are dropped with their marks.
     let converted = match last_conversion {
-        Some(last) if last.is_of(&argument_value) => Ok(last.converted.clone()),
+        Some(last) if are_identical(&last.given, &argument_value) => Ok(last.converted.clone()),
         _ => variable.constraint.apply(&argument_value).inspect(|converted| {
             let given = argument_value.clone();
             *last_conversion = Some(Conversion { given, converted: converted.clone() });

@@ -4,7 +4,9 @@
 //! Ephemeral values count as unknown. They may differ in every run, so only the configuration that
 //! produces them is digested.
 
-use engine_evaluate::evaluation::{EvalContext, Expansion, ModuleScope, Named, RepetitionData};
+use engine_evaluate::evaluation::{
+    EvalContext, Expansion, ModuleScope, Named, RepetitionData, are_identical,
+};
 use engine_model::hashing::HashMap;
 use language::diagnostics::{Diagnostic, Diagnostics};
 use language::evaluate::residual::{
@@ -37,6 +39,9 @@ pub(super) struct Tracer<'a> {
     memo: Memo,
     caches: RefCell<HashMap<ModuleInstance, Rc<ResidualCache>>>,
     definitions: RefCell<HashMap<(ModuleInstance, Definition), Pending>>,
+    /// The last conversion under each name, as its input and its result. The instances of a module
+    /// often get the same large collection, and then share one result.
+    conversions: RefCell<HashMap<Named, (Residual, Residual)>>,
 }
 
 enum View<'a> {
@@ -90,6 +95,7 @@ impl<'a> Tracer<'a> {
             memo: Memo::default(),
             caches: RefCell::default(),
             definitions: RefCell::default(),
+            conversions: RefCell::default(),
         }
     }
 
@@ -208,9 +214,23 @@ impl<'a> Tracer<'a> {
         if is_ephemeral && (is_sensitive || residual.value.is_wholly_known()) && !self.is_source() {
             return Some(self.source().definition(module, Definition::Named(name.clone())));
         }
-        let value = self.named_value(module, name);
-        let converted = residual.converted(value, &self.digester).pending;
+        let converted = self.converted(name, residual, self.named_value(module, name));
         Some(conversion.into_iter().fold(converted, Pending::then))
+    }
+
+    fn converted(&self, name: &Named, given: Residual, value: Value) -> Pending {
+        let mut conversions = self.conversions.borrow_mut();
+        if let Some((last, result)) = conversions.get(name)
+            && last.pending.digest() == given.pending.digest()
+            && are_identical(&last.value, &given.value)
+            && are_identical(&result.value, &value)
+        {
+            return result.pending.clone();
+        }
+        let result = given.converted(value, &self.digester);
+        let pending = result.pending.clone();
+        conversions.insert(name.clone(), (given, result));
+        pending
     }
 
     fn argument(&self, module: &ModuleInstance, name: &str) -> Option<Residual> {
