@@ -1,15 +1,13 @@
-//! Gives a commit a pending status when a run begins or is queued, so that a wait does not look
-//! like a lost webhook.
+//! Gives a commit a pending status when a run begins, so that a slow plan does not look like a lost
+//! webhook.
 
 use super::progress::{EstateUpdate, Progress};
 use super::slot::Position;
 use super::{Outbox, Retry, tally_notifier};
 use crate::notify::Report;
-use crate::notify::comment::{MAX_STATUS_LENGTH, capitalized, shortened};
 use crate::notify::host_update::{StatusKind, StatusUpdate};
 use crate::notify::notifier::NotifyError;
 use crate::notify::recipients::is_only_release;
-use run_model::explanation::plain_status;
 use run_model::reference::RunReference;
 use run_model::run::Run;
 use run_model::status::Status;
@@ -41,17 +39,14 @@ impl Outbox {
     ) -> Result<Option<Box<EstateUpdate>>, RunStateError> {
         if state.request.is_undeclared
             || is_only_release(state)
-            || !matches!(state.status(), Status::Requested | Status::Fetched | Status::Planned)
+            || !matches!(state.status(), Status::Requested | Status::Fetched)
         {
             return Ok(None);
         }
         tally_notifier::expect_other_previews(self, state).await?;
         let report = Report::from_run(state, String::new(), self.pages.as_deref());
         let position = Position::for_start(state);
-        let description = capitalized(&plain_status(state).to_string());
-        let description = shortened(&description, MAX_STATUS_LENGTH);
-        let status = StatusUpdate::from_report(&report, StatusKind::Estate)
-            .map(|status| StatusUpdate { description, ..status });
+        let status = StatusUpdate::from_report(&report, StatusKind::Estate);
         Ok(report
             .commit
             .map(|commit| Box::new(EstateUpdate { commit, position, status, section: None })))

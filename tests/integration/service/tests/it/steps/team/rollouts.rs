@@ -178,16 +178,6 @@ fn one_approval_covers_an_estate_and_the_one_downstream_although_functions_die()
 }
 
 #[test]
-fn the_status_of_a_queued_estate_names_what_it_waits_for() {
-    scenario(Stages::default(), |team| {
-        team.change("ada", &[GUARDED, REVIEWED], 3);
-        let log = team.host.lock().status_log.clone();
-        let last = log.iter().rfind(|status| status.contains("/reviewed")).unwrap();
-        assert!(last.contains("Queued (after guarded)"), "{log:#?}");
-    });
-}
-
-#[test]
 fn a_comment_approves_the_early_plans_that_were_shown_before_it() {
     for (stages, steps) in
         [(Stages::default(), [3, 3]), (Stages { own_approval: true, ..TWO_STAGES }, [2, 3])]
