@@ -67,7 +67,8 @@ fn an_interrupted_move_finishes_and_leaves_nothing_to_release() {
     let scene = scene(&server);
     scene.succeed(&["apply", "-auto-approve"]);
     let pid = Arc::new(OnceLock::new());
-    let (moving, once) = (pid.clone(), Once::new());
+    let moving = pid.clone();
+    let once = Once::new();
     server.intercept(move |request| {
         if request.is_write() && request.key.contains("data.b") {
             once.call_once(|| kill_process(*moving.wait(), Signal::INT).unwrap());

@@ -35,6 +35,7 @@ fn the_instances_of_a_module_share_an_argument_with_unknown_parts() {
         assert!(output.status.success(), "{output:?}");
         String::from_utf8(output.stdout).unwrap().trim().parse().unwrap()
     };
-    let (small, large) = (peak(40), peak(400));
+    let small = peak(40);
+    let large = peak(400);
     assert!(large < 2 * small, "{small} and {large}");
 }

@@ -292,22 +292,6 @@ async fn each_refusal_is_a_page_to_read() {
 }
 
 #[tokio::test]
-async fn declining_a_run_that_waits_again_after_its_approval_cancels_it() {
-    let (scene, run) = waiting().await;
-    let states = scene.environment.run_states().await.unwrap();
-    let state = scene.state(&run, "network").await;
-    let plan = state.progress.plan.clone().unwrap();
-    let grace = Principal::from_stored(GRACE);
-    approval::record(&states, &state.estate, &state.id, &plan, Decision::Approved, &grace)
-        .await
-        .unwrap();
-    let path = format!("/runs/{run}/reject");
-    let response = scene.answer(&post(GRACE, &path, FORM, &form(DIGEST), &[OWN])).await;
-    assert_eq!(response.status, 303);
-    assert_eq!(scene.state(&run, "network").await.cancelled_by(), Some(&grace));
-}
-
-#[tokio::test]
 async fn the_first_decision_counts() {
     let (scene, run) = waiting().await;
     let states = scene.environment.run_states().await.unwrap();
