@@ -34,7 +34,7 @@ use std::sync::Arc;
 use values::Path;
 use values::address::ResourceInstance;
 
-/// What a plan does if its estate does not exist yet.
+/// Whether a plan creates an estate that does not exist yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MissingEstate {
     /// It creates the estate, which gives the plan a lineage.

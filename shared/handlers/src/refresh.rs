@@ -115,7 +115,7 @@ impl RefreshSettings {
     }
 }
 
-/// What a plan takes from earlier ones.
+/// The results of earlier refreshes that a plan uses.
 #[derive(Default)]
 pub(crate) struct Earlier {
     /// `None` if the plan neither uses nor updates one.

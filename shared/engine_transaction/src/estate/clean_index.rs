@@ -1,5 +1,5 @@
-//! Keeps what plans have learned about reading an estate's objects, as an artifact. It is safe to
-//! delete: without it, every instance is read, and few at first.
+//! Keeps an estate's [`RefreshNotes`] as an artifact. It is safe to delete: without it, every
+//! instance is read, and the refresh starts with the default parallelism.
 
 use super::Estate;
 use engine_model::plan::clean::CleanIndex;
@@ -11,7 +11,7 @@ use std::collections::HashSet;
 /// Covered by the checksum, so an index in any other format counts as damaged.
 const FORMAT: &[u8] = b"plumbline clean index 1";
 
-/// What earlier plans have learned.
+/// The results of earlier refreshes.
 #[derive(Debug, Default)]
 pub struct RefreshNotes {
     pub clean: CleanIndex,
