@@ -150,14 +150,13 @@ pub(crate) fn defer() {
     );
 }
 
-/// Lets an edit of many records finish after one signal, because a plan from half of a move would
-/// replace the other half. The second ends the process.
+/// Lets an edit of many records finish after one signal. The second ends the process.
 pub(crate) fn finish_edit() {
     exit_at_second(
         Stop::new(),
         [
             "\nInterrupt received.\nPlease wait for plumb to finish the edit. Interrupt again to exit now.\n",
-            "\nTwo interrupts received. Exiting immediately. Run the same command again before you plan.\n",
+            "\nTwo interrupts received. Exiting immediately. To finish the edit, run the same command again.\n",
         ],
     );
 }

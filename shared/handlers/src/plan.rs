@@ -318,6 +318,7 @@ pub async fn read_checked(
     new_estate: NewEstate,
 ) -> Result<EstateReading, RunError> {
     let reading = context.estate.read().await?;
+    reading.refuse_unfinished_edit()?;
     context.estate.refuse_vanished(&reading).await?;
     let files = RootFolder(&*context.environment.files);
     let recorded = reading.header.is_some();

@@ -9,6 +9,7 @@ use crate::session::Session;
 use backends::RunError;
 use engine_transaction::editing::{Relocation, relocate};
 use values::address::shown;
+use values::quote::shell_quoted;
 use values::remedy::PLUMB;
 
 pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {
@@ -42,7 +43,8 @@ async fn relocate_objects(session: &Session, flags: &Flags) -> Result<u8, Failur
     editable.back_up(session, flags).await?;
     crate::signals::finish_edit();
     let editor = editable.editor(session);
-    let edited = editor.edit(|reading| relocate(reading, &source, &target)).await?;
+    let command = format!("state mv {} {}", shell_quoted(&source), shell_quoted(&target));
+    let edited = editor.edit_all(&command, |reading| relocate(reading, &source, &target)).await?;
     let (moved, complete) = record_edit::report(session, edited);
     if !complete {
         return Ok(1);

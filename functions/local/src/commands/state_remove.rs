@@ -11,6 +11,7 @@ use engine_model::target::Target;
 use engine_transaction::editing::forget;
 use engine_transaction::estate::EstateReading;
 use values::address::{ResourceInstance, shown};
+use values::quote::shell_quoted;
 use values::remedy::PLUMB;
 
 pub(super) async fn run(invocation: &Invocation, environment: ProcessEnvironment) -> u8 {
@@ -55,7 +56,8 @@ async fn remove(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     editable.back_up(session, flags).await?;
     crate::signals::finish_edit();
     let editor = editable.editor(session);
-    let edited = editor.edit(decide).await?;
+    let addresses: Vec<String> = targets.iter().map(shell_quoted).collect();
+    let edited = editor.edit_all(&format!("state rm {}", addresses.join(" ")), decide).await?;
     let (forgotten, complete) = record_edit::report(session, edited);
     if !complete {
         return Ok(1);

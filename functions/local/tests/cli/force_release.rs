@@ -2,8 +2,9 @@
 
 use crate::scene::{Scene, flat};
 use rustix::process::{Pid, Signal, kill_process};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Once, OnceLock};
-use test_servers::BucketServer;
+use test_servers::{Answer, BucketServer};
 
 pub(crate) fn store_table(server: &BucketServer) -> String {
     format!(
@@ -82,4 +83,62 @@ fn an_interrupted_move_finishes_and_leaves_nothing_to_release() {
     assert!(output.status.success(), "{output:?}");
     assert!(String::from_utf8_lossy(&output.stderr).contains("finish the edit"), "{output:?}");
     assert_eq!(scene.succeed(&["state", "list"]).stdout.matches("terraform_data.b[").count(), 3);
+}
+
+/// Kills an edit of `terraform_data.a` after every other write, until it succeeds. `configuration`
+/// has no changes once the edit is complete.
+fn kill_edit_at_each_point(command: &[&str], configuration: &str) {
+    for write in (1..).step_by(2) {
+        let server = BucketServer::start();
+        let scene = scene(&server);
+        scene.succeed(&["apply", "-auto-approve"]);
+        scene.write("main.tf", configuration.as_bytes());
+        let kill = [("PLUMB_TEST_KILL_AFTER_WRITE", &*write.to_string())];
+        if scene.run_with(command, &kill, "").code == 0 {
+            break;
+        }
+        let left = scene.succeed(&["state", "list"]).stdout.matches("terraform_data.a[").count();
+        if left == 1 || left == 2 {
+            scene.run(&["plan"]).assert_refused(&format!("plumb state {} 'terra", command[1]));
+        }
+        let listed = flat(&scene.run(&["force-release", "-force", "none"]).stderr);
+        if let Some((_, active)) = listed.split_once("Active: ") {
+            scene.succeed(&["force-release", "-force", &active[..8]]);
+        }
+        assert_eq!(scene.run(command).code == 0, left > 0, "after write {write}");
+        let plan = scene.run(&["plan", "-detailed-exitcode"]);
+        assert_eq!(plan.code, 0, "after write {write}: {}{}", plan.stdout, plan.stderr);
+    }
+}
+
+#[test]
+fn half_of_a_move_is_never_planned_from() {
+    let moved = "resource \"terraform_data\" \"b\" {\n  count = 3\n  input = \"old\"\n}\n";
+    kill_edit_at_each_point(&["state", "mv", "terraform_data.a", "terraform_data.b"], moved);
+}
+
+#[test]
+fn half_of_a_removal_is_never_planned_from() {
+    kill_edit_at_each_point(&["state", "rm", "terraform_data.a"], "locals {}\n");
+}
+
+#[test]
+fn a_move_that_the_store_has_cut_short_stops_plans_until_it_is_undone() {
+    let server = BucketServer::start();
+    let scene = scene(&server);
+    scene.succeed(&["apply", "-auto-approve"]);
+    let backup = scene.succeed(&["state", "pull"]).stdout;
+    let is_claimed = AtomicBool::new(false);
+    server.intercept(move |request| {
+        let is_last = request.is_write() && request.key.contains("data.b_5b2");
+        let is_denied = is_last && is_claimed.swap(true, Ordering::Relaxed);
+        is_denied.then(|| Answer::s3_error(403, "AccessDenied", "Access Denied"))
+    });
+    assert_eq!(scene.run(&["state", "mv", "terraform_data.a", "terraform_data.b"]).code, 1);
+    server.pass_all();
+    let command = "plumb state mv 'terraform_data.a' 'terraform_data.b'";
+    scene.run(&["apply", "-auto-approve"]).assert_refused(command);
+    scene.write("backup.json", backup.as_bytes());
+    scene.succeed(&["state", "push", "-force", "backup.json"]);
+    assert_eq!(scene.run(&["plan", "-detailed-exitcode"]).code, 0);
 }

@@ -29,6 +29,7 @@ pub enum EditRefusal {
 }
 
 fn list(verdicts: &[Verdict]) -> String {
+    const SHOWN: usize = 5;
     let lines = verdicts.iter().filter(|verdict| verdict.is_reject()).map(|verdict| {
         let address = verdict.address.as_deref().map(|address| format!("{address}: "));
         let remedy = match &verdict.remedy {
@@ -39,6 +40,9 @@ fn list(verdicts: &[Verdict]) -> String {
     });
     match lines.collect::<Vec<_>>() {
         none if none.is_empty() => "the set of affected records changed".to_owned(),
+        lines if lines.len() > SHOWN => {
+            format!("{}; and {} more", lines[..SHOWN].join("; "), lines.len() - SHOWN)
+        }
         lines => lines.join("; "),
     }
 }

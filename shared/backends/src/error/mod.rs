@@ -134,6 +134,7 @@ impl RunError {
         let summary = match self {
             RunError::Estate(EstateError::OtherBackend { .. }) => "Backend configuration changed",
             RunError::Estate(EstateError::Vanished { .. }) => "A record has vanished",
+            RunError::Estate(EstateError::UnfinishedEdit { .. }) => "A state edit has not finished",
             RunError::Interrupted => "Interrupted",
             RunError::History(_) => "Failed to use the history",
             RunError::Estate(_) => "Failed to read or write the records",

@@ -65,6 +65,11 @@ impl Edits {
         self.by_instance.is_empty() && self.restoration.is_empty()
     }
 
+    /// Whether a crash can leave some instances edited, and others not.
+    pub fn has_several_instances(&self) -> bool {
+        self.by_instance.len() > 1
+    }
+
     fn add(&mut self, address: ResourceInstance, edit: Edit) {
         self.by_instance.insert(address, edit);
     }

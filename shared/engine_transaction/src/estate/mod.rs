@@ -31,6 +31,7 @@ mod snapshot_renewal;
 mod sweep;
 mod taking_over;
 pub mod unaccepted_drift;
+mod unfinished_edits;
 mod workspaces;
 
 pub use adoption::{Adopted, AdoptionError};
@@ -107,6 +108,16 @@ pub enum EstateError {
     Vanished {
         /// The instances whose records are gone.
         addresses: Vec<ResourceInstance>,
+    },
+    /// A command has edited only some of its records.
+    #[error(
+        "`{PLUMB} {command}` has not finished, so a plan could destroy the objects that it has not \
+         reached yet.\n\nIf it is no longer running, run it again, and then plan. To undo it \
+         instead, restore the whole estate with `{PLUMB} state restore`"
+    )]
+    UnfinishedEdit {
+        /// The command's arguments, quoted for a shell.
+        command: String,
     },
 }
 

@@ -18,6 +18,7 @@ use engine_transaction::transaction::{
     TransactionRequest, is_only_busy,
 };
 use language::diagnostics::Diagnostic;
+use std::collections::BTreeSet;
 use values::remedy::PLUMB;
 
 /// Edits an estate's records on behalf of a principal.
@@ -62,12 +63,35 @@ impl Editor<'_> {
         &self,
         decide: impl Fn(&EstateReading) -> Result<(T, Edits), EditError>,
     ) -> Result<Edited<T>, RunError> {
-        Ok(self.edit_in_run(decide).await?.0)
+        Ok(self.edit_in_run(None, decide).await?.0)
+    }
+
+    /// Like [`Editor::edit`], for edits of which a plan must see all or none. Plans are refused from
+    /// the first write until the same `command` has made the last one, or finds that it cannot edit.
+    ///
+    /// # Errors
+    /// As [`Editor::edit`].
+    pub async fn edit_all<T>(
+        &self,
+        command: &str,
+        decide: impl Fn(&EstateReading) -> Result<(T, Edits), EditError>,
+    ) -> Result<Edited<T>, RunError> {
+        let edited = self.edit_in_run(Some(command), decide).await.map(|(edited, _)| edited);
+        let has_ended = match &edited {
+            Ok(edited) => edited.errors.is_empty(),
+            Err(error) => matches!(error, RunError::Edit(_)),
+        };
+        if has_ended {
+            let end = |commands: &mut BTreeSet<String>| commands.retain(|other| other != command);
+            self.estate.change_unfinished_edits(end).await?;
+        }
+        edited
     }
 
     /// Like [`Editor::edit`], and also returns the run that made the edits, if there were any.
     pub(crate) async fn edit_in_run<T>(
         &self,
+        command: Option<&str>,
         decide: impl Fn(&EstateReading) -> Result<(T, Edits), EditError>,
     ) -> Result<(Edited<T>, Option<RunId>), RunError> {
         let mut warnings = None;
@@ -83,7 +107,7 @@ impl Editor<'_> {
             }
             let again = |reading: &EstateReading| decide(reading).is_ok_and(|(_, e)| e == edits);
             let run = RunId::new(&*self.estate.random());
-            match self.attempt(run.clone(), &reading, &edits, again).await? {
+            match self.attempt(run.clone(), command, &reading, &edits, again).await? {
                 Attempt::Done(errors) => {
                     let warnings = warnings.unwrap_or_default();
                     return Ok((Edited { told: report, warnings, errors }, Some(run)));
@@ -99,6 +123,7 @@ impl Editor<'_> {
     async fn attempt(
         &self,
         run: RunId,
+        command: Option<&str>,
         reading: &EstateReading,
         edits: &Edits,
         again: impl Fn(&EstateReading) -> bool,
@@ -114,6 +139,13 @@ impl Editor<'_> {
             let (now, found) = transaction.verify(&plan, Some(&NoProviders)).await?;
             verdicts.extend(found);
             let holds = !verdicts.iter().any(Verdict::is_reject) && again(&now);
+            if let Some(command) = command
+                && holds
+                && edits.has_several_instances()
+            {
+                let begin = |commands: &mut BTreeSet<String>| commands.extend([command.to_owned()]);
+                self.estate.change_unfinished_edits(begin).await?;
+            }
             Ok::<_, TransactionError>((holds.then_some(now), verdicts))
         };
         match checked.await {

@@ -87,7 +87,10 @@ impl Restore {
                 restore(reading, &self.past.state, &self.selection, &self.vanished);
             if changes == self.changes { Ok(((), edits)) } else { Err(EditError::RestoreOutdated) }
         };
-        let (edited, run) = editor.edit_in_run(decide).await?;
+        let (edited, run) = editor.edit_in_run(None, decide).await?;
+        if self.selection.is_everything() && edited.errors.is_empty() {
+            estate.change_unfinished_edits(BTreeSet::clear).await?;
+        }
         Ok(Edited { told: run, warnings: edited.warnings, errors: edited.errors })
     }
 }
