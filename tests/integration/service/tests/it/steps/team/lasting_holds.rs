@@ -171,3 +171,26 @@ fn a_plan_shows_a_rollback_from_just_before_its_wait() {
         team.check_held(GUARDED, &[ROLLED_BACK]);
     });
 }
+
+#[test]
+fn a_run_that_is_held_after_its_approval_can_be_declined() {
+    rollouts::scenario(Stages { estates: &[&[OPEN], &[GUARDED]], own_approval: false }, |team| {
+        let before = team.head();
+        team.change("ada", &[GUARDED, OPEN], 3);
+        let run = team.only_waiting();
+        let replace = json!({"commit": sha(before), "replace": ["terraform_data.note"]});
+        team.submit(PLANNER, GUARDED, replace);
+        team.work();
+        let other = team.waiting().into_iter().find(|other| other.run != run.run).unwrap();
+        assert!(team.approve(&other, APPROVER));
+        team.slow = Some(other.run.to_string());
+        assert!(team.approve(&run, APPROVER));
+        team.submit(PLANNER, OPEN, json!({"commit": sha(before)}));
+        team.work();
+        assert!(team.reject(&run, APPROVER));
+        assert!(team.state(&run).cancelled_by().is_some());
+        team.slow = None;
+        team.work();
+        assert_eq!(team.inputs(GUARDED), [2, 2]);
+    });
+}

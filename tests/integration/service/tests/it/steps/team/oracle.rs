@@ -623,7 +623,9 @@ impl Oracle {
         } else {
             self.count("applies with options");
         }
-        if is_labelled || run.is_destroy {
+        // A run with options has no label. Its approver was warned of the commit that it undoes.
+        let undoes_part = !run.is_full && self.undoes(run, self.estates[run.estate].applied);
+        if is_labelled || run.is_destroy || undoes_part {
             self.left_branch(run.estate);
             self.allow_later_holds(run.estate, Problem::RolledBack);
         }
