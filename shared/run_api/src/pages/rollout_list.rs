@@ -78,6 +78,7 @@ impl RolloutList<'_> {
             let reads = rollouts.iter_mut().rev().take(MAX_COMPLETED).map(|rollout| async move {
                 let Some(id) = &rollout.id else { return Ok(()) };
                 let runs = states.runs_of_rollout(id, estates, known).await?;
+                let runs = newest_of_each(runs.iter().map(|(estate, run)| (estate, run)));
                 rollout.runs.extend(runs.into_iter().filter(|(_, run)| !run.is_untouched()));
                 Ok::<(), ApiError>(())
             });

@@ -15,7 +15,7 @@ use run_model::order;
 use run_model::reference::{EstateReference, Mode};
 use run_model::source::{Commit, RevisionName};
 use run_store::states::RunStateError;
-use run_store::summary::RunSummary;
+use run_store::summary::{RunSummary, newest_of_each};
 use run_store::tally::{Phase, TallyId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -112,7 +112,7 @@ impl RolloutFinder<'_> {
             |all: &AllRows| readable.iter().any(|estate| all.rows.contains_key(estate.0.as_str()));
         if is_run_id(name) {
             let id = order::Rollout::for_single_run(&RunId::from_stored(name));
-            let all = self.own_rows(&id, board).await?;
+            let all = own_rows(&self.runs_of(&id).await?, board);
             if is_readable(&all) {
                 return Ok(Some((name.to_owned(), all)));
             }
@@ -139,14 +139,13 @@ impl RolloutFinder<'_> {
                 };
                 let mut all = self.rows_of_commit(&commit, mode).await?;
                 if mode == Mode::Deploy && self.request.is_from_browser() {
-                    let push = self.own_rows(&order::Rollout::for_commit(&commit), board).await?;
+                    let push = self.runs_of(&order::Rollout::for_commit(&commit)).await?;
                     // A commit that has only been submitted has no push, and a push that an earlier
                     // release has handled lists only its later retries.
-                    let mut runs = push.rows.values().filter_map(|(.., run)| run.as_ref());
-                    if runs.any(|run| !run.is_sequel) {
+                    if push.iter().any(|(_, run)| !run.is_sequel) {
                         all.rows.clear();
                     }
-                    all.rows.extend(push.rows);
+                    all.rows.extend(own_rows(&push, board).rows);
                 }
                 if is_readable(&all) {
                     return Ok(Some((sha, all)));
@@ -156,27 +155,14 @@ impl RolloutFinder<'_> {
         Ok(None)
     }
 
-    async fn own_rows(&self, id: &order::Rollout, board: &Board) -> Result<AllRows, ApiError> {
+    async fn runs_of(
+        &self,
+        id: &order::Rollout,
+    ) -> Result<Vec<(EstateReference, RunSummary)>, ApiError> {
         let Api { states, deployment, .. } = self.api;
         let estates: Vec<_> =
             deployment.estates.keys().map(|name| named(name)).collect::<Result<_, _>>()?;
-        let runs = states.runs_of_rollout(id, &estates, &BTreeMap::new()).await?;
-        let with_commit = runs.values().filter(|run| run.commit.is_some());
-        let first = with_commit.min_by_key(|run| (run.is_sequel, run.requested));
-        let commit = first.and_then(|run| run.commit.clone());
-        let view = View::new(board);
-        let mut rows = BTreeMap::new();
-        for (estate, mut run) in runs {
-            let phase = match run.status {
-                _ if run.is_untouched() => Phase::Untouched,
-                status if !status.is_final() => Phase::Running,
-                status if status.is_success() => Phase::Succeeded,
-                _ => Phase::Failed,
-            };
-            run.place(&view, &estate);
-            rows.insert(estate.into(), (Some(run.run.clone()), phase, Some(run)));
-        }
-        Ok(AllRows { commit, is_preview: false, pull_requests: BTreeSet::new(), rows })
+        Ok(states.runs_of_rollout(id, &estates, &BTreeMap::new()).await?)
     }
 
     async fn rows_of_commit(&self, commit: &Commit, mode: Mode) -> Result<AllRows, RunStateError> {
@@ -187,4 +173,25 @@ impl RolloutFinder<'_> {
         let is_preview = tally.id.is_preview;
         Ok(AllRows { commit: Some(commit), is_preview, pull_requests, rows: rows.collect() })
     }
+}
+
+/// The newest of a rollout's runs in each estate.
+fn own_rows(runs: &[(EstateReference, RunSummary)], board: &Board) -> AllRows {
+    let runs = newest_of_each(runs.iter().map(|(estate, run)| (estate, run)));
+    let with_commit = runs.values().filter(|run| run.commit.is_some());
+    let first = with_commit.min_by_key(|run| (run.is_sequel, run.requested));
+    let commit = first.and_then(|run| run.commit.clone());
+    let view = View::new(board);
+    let mut rows = BTreeMap::new();
+    for (estate, mut run) in runs {
+        let phase = match run.status {
+            _ if run.is_untouched() => Phase::Untouched,
+            status if !status.is_final() => Phase::Running,
+            status if status.is_success() => Phase::Succeeded,
+            _ => Phase::Failed,
+        };
+        run.place(&view, &estate);
+        rows.insert(estate.into(), (Some(run.run.clone()), phase, Some(run)));
+    }
+    AllRows { commit, is_preview: false, pull_requests: BTreeSet::new(), rows }
 }

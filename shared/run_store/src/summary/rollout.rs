@@ -18,14 +18,14 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 impl RunStates {
-    /// The newest run of each of these estates in a rollout. Costs two requests, and one for each
-    /// run that is neither cached nor `known`.
+    /// The runs of these estates in a rollout. Costs two requests, and one for each run that is
+    /// neither cached nor `known`.
     pub async fn runs_of_rollout(
         &self,
         rollout: &Rollout,
         estates: &[EstateReference],
         known: &BTreeMap<&RunId, &RunSummary>,
-    ) -> Result<BTreeMap<EstateReference, RunSummary>, RunStateError> {
+    ) -> Result<Vec<(EstateReference, RunSummary)>, RunStateError> {
         let prefix = keys::runs_of_rollout(rollout.id());
         let key = keys::rollout_cache(rollout.id())?;
         let (entries, (cache, version)) =
@@ -59,9 +59,10 @@ impl RunStates {
         cache.extend(open.into_iter().map(|run| (run.run.clone(), run)));
 
         let runs = members.iter().filter_map(|(estate, run)| {
-            Some((*estate, cache.get(run).or_else(|| known.get(run).copied())?))
+            let run = cache.get(run).or_else(|| known.get(run).copied())?;
+            Some(((*estate).clone(), run.clone()))
         });
-        Ok(newest_of_each(runs))
+        Ok(runs.collect())
     }
 
     /// `None` if the run's state has expired, or is about to be written.

@@ -38,6 +38,9 @@ const MIXED_ROLLOUTS: [u64; 1] = [941_157];
 /// Seeds in which a reader follows a later commit's outputs, and a renamed estate is applied while
 /// another of its runs plans.
 const OVERLAPS: [u64; 2] = [2_200_033, 2_200_198];
+/// Seeds in which a run with options undoes a part of a later commit, a push has only a retry and
+/// a submit at its commit, and a host lags behind a push that leaves an estate unaffected.
+const BYSTANDERS: [u64; 3] = [2_200_365, 2_200_520, 2_200_555];
 const SOAK: Range<u64> = 0..200;
 const ACTIONS: usize = 5;
 /// The most scheduled checks after the last action that may still start a run.
@@ -271,6 +274,7 @@ fn seeds() -> Vec<u64> {
                 &MIXED_PUSHES,
                 &MIXED_ROLLOUTS,
                 &OVERLAPS,
+                &BYSTANDERS,
             ];
             GATE.chain(found.concat()).collect()
         }
