@@ -29,22 +29,30 @@ async fn restore(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     let editable = Editable::open(session).await?;
     let restore = Restore::prepare(&editable.estate, name, selection).await?;
     report_caveats(&restore.past);
+    let name = &restore.past.name;
+    let addresses: String =
+        flags.positional.iter().map(|text| format!(" {}", shell_quoted(text))).collect();
+    let command = format!("state restore -to={name}{addresses}");
+    let is_dry_run = flags.switch("dry-run", false);
     if restore.is_empty() {
-        let name = &restore.past.name;
+        if !is_dry_run {
+            editable.editor(session).end(&command).await?;
+        }
         session
             .reporter
             .print(&format!("Nothing to restore: no selected record differs from {name}.\n"));
         return Ok(0);
     }
     session.reporter.write(|out| write_preview(&restore, out));
-    if flags.switch("dry-run", false) {
+    if is_dry_run {
         return Ok(0);
     }
     if !record_edit::approved(session, flags).await? {
         session.reporter.print("Restore cancelled.\n");
         return Ok(1);
     }
-    let edited = restore.carry_out(&editable.editor(session)).await?;
+    crate::signals::finish_edit();
+    let edited = restore.carry_out(&editable.editor(session), &command).await?;
     let (run, complete) = record_edit::report(session, edited);
     if !complete {
         return Ok(1);
@@ -53,8 +61,6 @@ async fn restore(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         "\nRestored. Run \"{PLUMB} plan\" to compare the records with real infrastructure.\n"
     ));
     if let Some(run) = run {
-        let addresses: String =
-            flags.positional.iter().map(|text| format!(" {}", shell_quoted(text))).collect();
         session
             .reporter
             .print(&format!("To undo: {PLUMB} state restore -to=before-{run}{addresses}\n"));

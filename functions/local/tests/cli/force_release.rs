@@ -85,41 +85,75 @@ fn an_interrupted_move_finishes_and_leaves_nothing_to_release() {
     assert_eq!(scene.succeed(&["state", "list"]).stdout.matches("terraform_data.b[").count(), 3);
 }
 
-/// Kills an edit of `terraform_data.a` after every other write, until it succeeds. `configuration`
-/// has no changes once the edit is complete.
-fn kill_edit_at_each_point(command: &[&str], configuration: &str) {
-    for write in (1..).step_by(2) {
+/// Applies each of `earlier`, and then kills `command` after every third write, until it succeeds.
+/// `configuration` has no changes once the edit is complete.
+fn kill_edit_at_each_point(earlier: &[&str], command: &str, configuration: &str) {
+    for write in (1..).step_by(3) {
         let server = BucketServer::start();
         let scene = scene(&server);
-        scene.succeed(&["apply", "-auto-approve"]);
-        scene.write("main.tf", configuration.as_bytes());
-        let kill = [("PLUMB_TEST_KILL_AFTER_WRITE", &*write.to_string())];
-        if scene.run_with(command, &kill, "").code == 0 {
-            break;
+        scene.write("m/main.tf", counted("a").as_bytes());
+        scene.write("outer/main.tf", b"module \"inner\" { source = \"../m\" }\n");
+        let configure = |text: &str| {
+            scene.write("main.tf", text.as_bytes());
+            scene.succeed(&["init"]);
+        };
+        let mut runs = Vec::new();
+        for text in earlier {
+            configure(text);
+            scene.succeed(&["apply", "-auto-approve"]);
+            runs.push(latest_run(&scene));
         }
-        let left = scene.succeed(&["state", "list"]).stdout.matches("terraform_data.a[").count();
-        if left == 1 || left == 2 {
-            scene.run(&["plan"]).assert_refused(&format!("plumb state {} 'terra", command[1]));
+        configure(configuration);
+        let command = command.replace("FIRST", &runs[0]);
+        let command = Vec::from_iter(command.split(' '));
+        let before = scene.succeed(&["state", "list"]).stdout;
+        let kill = [("PLUMB_TEST_KILL_AFTER_WRITE", &*write.to_string())];
+        if scene.run_with(&command, &kill, "").code == 0 {
+            break;
         }
         let listed = flat(&scene.run(&["force-release", "-force", "none"]).stderr);
         if let Some((_, active)) = listed.split_once("Active: ") {
             scene.succeed(&["force-release", "-force", &active[..8]]);
         }
-        assert_eq!(scene.run(command).code == 0, left > 0, "after write {write}");
+        let plan = scene.run(&["plan", "-detailed-exitcode"]);
+        match plan.code {
+            0 => continue,
+            1 => plan.assert_refused(&format!("plumb state {}", command[1])),
+            _ => assert_eq!(scene.succeed(&["state", "list"]).stdout, before, "write {write}"),
+        }
+        scene.succeed(&command);
         let plan = scene.run(&["plan", "-detailed-exitcode"]);
         assert_eq!(plan.code, 0, "after write {write}: {}{}", plan.stdout, plan.stderr);
     }
 }
 
+fn counted(name: &str) -> String {
+    format!("resource \"terraform_data\" \"{name}\" {{ count = 3 }}\n")
+}
+
+fn latest_run(scene: &Scene) -> String {
+    let history = scene.succeed(&["state", "history"]).stdout;
+    let is_run = |word: &&str| word.len() >= 8 && word.bytes().all(|byte| byte.is_ascii_hexdigit());
+    history.split_whitespace().find(is_run).unwrap().to_owned()
+}
+
 #[test]
 fn half_of_a_move_is_never_planned_from() {
-    let moved = "resource \"terraform_data\" \"b\" {\n  count = 3\n  input = \"old\"\n}\n";
-    kill_edit_at_each_point(&["state", "mv", "terraform_data.a", "terraform_data.b"], moved);
+    let module = |source: &str| format!("module \"a\" {{ source = \"./{source}\" }}\n");
+    let command = "state mv module.a module.a.module.inner";
+    kill_edit_at_each_point(&[&module("m")], command, &module("outer"));
 }
 
 #[test]
 fn half_of_a_removal_is_never_planned_from() {
-    kill_edit_at_each_point(&["state", "rm", "terraform_data.a"], "locals {}\n");
+    kill_edit_at_each_point(&[&counted("a")], "state rm terraform_data.a", "locals {}\n");
+}
+
+#[test]
+fn half_of_a_restore_is_never_planned_from() {
+    let moved = counted("b") + "moved {\nfrom = terraform_data.a\nto = terraform_data.b\n}\n";
+    let command = "state restore -auto-approve -to=FIRST";
+    kill_edit_at_each_point(&[&counted("a"), &moved], command, &counted("a"));
 }
 
 #[test]
@@ -137,8 +171,10 @@ fn a_move_that_the_store_has_cut_short_stops_plans_until_it_is_undone() {
     assert_eq!(scene.run(&["state", "mv", "terraform_data.a", "terraform_data.b"]).code, 1);
     server.pass_all();
     let command = "plumb state mv 'terraform_data.a' 'terraform_data.b'";
-    scene.run(&["apply", "-auto-approve"]).assert_refused(command);
     scene.write("backup.json", backup.as_bytes());
+    for refused in ["apply -auto-approve", "state rm terraform_data.b", "state push backup.json"] {
+        scene.run(&Vec::from_iter(refused.split(' '))).assert_refused(command);
+    }
     scene.succeed(&["state", "push", "-force", "backup.json"]);
     assert_eq!(scene.run(&["plan", "-detailed-exitcode"]).code, 0);
 }

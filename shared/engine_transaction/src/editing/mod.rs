@@ -65,9 +65,9 @@ impl Edits {
         self.by_instance.is_empty() && self.restoration.is_empty()
     }
 
-    /// Whether a crash can leave some instances edited, and others not.
-    pub fn has_several_instances(&self) -> bool {
-        self.by_instance.len() > 1
+    /// Whether a crash can leave some records edited, and others not.
+    pub fn can_end_halfway(&self) -> bool {
+        self.by_instance.len() > 1 || !self.restoration.is_empty()
     }
 
     fn add(&mut self, address: ResourceInstance, edit: Edit) {

@@ -98,16 +98,22 @@ impl Records<'_> {
     ) -> Result<(Vec<Relocation>, Edits), EditError> {
         let mut relocations = Vec::new();
         let mut edits = Edits::default();
+        let in_module = |address: &ResourceInstance, module: &ModuleInstance| {
+            address.resource.absolute(module).instance(address.key.clone())
+        };
+        let has_come = |now: &ModuleInstance, earlier: &ModuleInstance| {
+            self.instances_in(now)
+                .all(|address| self.came_from(address, &in_module(address, earlier)))
+        };
         for module in modules {
-            let below = module.0.get(from.0.len()..).unwrap_or_default();
-            let now = ModuleInstance(to.0.iter().chain(below).cloned().collect());
-            let in_module = |address: &ResourceInstance, module: &ModuleInstance| {
-                address.resource.absolute(module).instance(address.key.clone())
-            };
-            if self
-                .instances_in(&now)
-                .any(|address| !self.came_from(address, &in_module(address, module)))
+            // If a module moves into itself, the part that has moved is still within it.
+            if to.0.len() > from.0.len()
+                && rebased(module, to, from).is_some_and(|earlier| has_come(module, &earlier))
             {
+                continue;
+            }
+            let Some(now) = rebased(module, from, to) else { continue };
+            if !has_come(&now, module) {
                 return Err(EditError::ModuleExists(now));
             }
             for address in self.instances_in(module) {
@@ -172,6 +178,16 @@ impl Records<'_> {
         let relocations = vec![Relocation::new(from, &to)];
         Ok((relocations, Edits::single(from.clone(), Edit::Move(to))))
     }
+}
+
+/// The address of `module` once `from` has moved to `to`. `None` if it is not within `from`.
+fn rebased(
+    module: &ModuleInstance,
+    from: &ModuleInstance,
+    to: &ModuleInstance,
+) -> Option<ModuleInstance> {
+    let below = module.0.strip_prefix(&from.0[..])?;
+    Some(ModuleInstance(to.0.iter().chain(below).cloned().collect()))
 }
 
 /// Checks that both resources have the same mode and type.

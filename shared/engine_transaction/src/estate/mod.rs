@@ -111,9 +111,9 @@ pub enum EstateError {
     },
     /// A command has edited only some of its records.
     #[error(
-        "`{PLUMB} {command}` has not finished, so a plan could destroy the objects that it has not \
-         reached yet.\n\nIf it is no longer running, run it again, and then plan. To undo it \
-         instead, restore the whole estate with `{PLUMB} state restore`"
+        "`{PLUMB} {command}` has edited only some of its records, so a plan could destroy the \
+         objects that it has not reached yet. Nothing was changed.\n\nIf that command is no longer \
+         running, run it again to finish it"
     )]
     UnfinishedEdit {
         /// The command's arguments, quoted for a shell.

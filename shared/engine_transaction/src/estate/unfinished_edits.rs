@@ -1,13 +1,23 @@
-//! Edits that must not be planned from until all their records are written. After half of a move,
-//! a plan would replace the other half.
+//! Edits that nothing may build on until all their records are written. After half of a move, a
+//! plan would replace the other half.
 
 use super::{Estate, EstateError, EstateHeader, EstateReading};
 use engine_model::record_format::body::fields::UNFINISHED_EDITS;
 use std::collections::BTreeSet;
 
 impl EstateHeader {
-    fn unfinished_edits(&self) -> BTreeSet<String> {
+    /// The commands that have begun to edit several records, and have not ended.
+    pub fn unfinished_edits(&self) -> BTreeSet<String> {
         UNFINISHED_EDITS.read(&self.unknown).unwrap_or_default()
+    }
+
+    /// # Errors
+    /// If any command but `own` is unfinished.
+    pub fn refuse_unfinished_edit(&self, own: Option<&str>) -> Result<(), EstateError> {
+        match self.unfinished_edits().into_iter().find(|command| Some(command.as_str()) != own) {
+            Some(command) => Err(EstateError::UnfinishedEdit { command }),
+            None => Ok(()),
+        }
     }
 
     pub(super) fn change_unfinished_edits(&mut self, change: impl FnOnce(&mut BTreeSet<String>)) {
@@ -19,12 +29,9 @@ impl EstateHeader {
 
 impl EstateReading {
     /// # Errors
-    /// If an edit has begun, and has not ended.
+    /// If a command is unfinished.
     pub fn refuse_unfinished_edit(&self) -> Result<(), EstateError> {
-        match self.header.as_ref().and_then(|header| header.unfinished_edits().pop_first()) {
-            Some(command) => Err(EstateError::UnfinishedEdit { command }),
-            None => Ok(()),
-        }
+        self.header.as_ref().map_or(Ok(()), |header| header.refuse_unfinished_edit(None))
     }
 }
 

@@ -52,6 +52,8 @@ impl Check<'_> {
             return Ok(Checked { reading: None, replanning: None, verdicts, diagnostics });
         }
         let (reading, records) = transaction.verify(saved, Some(&self.settler)).await?;
+        // A plan may have read the header just before the edit began.
+        reading.refuse_unfinished_edit()?;
         // If the record checks reject the plan, providers are not called.
         let reread = self.reread && !records.iter().any(Verdict::is_reject);
         let replanned = if reread {

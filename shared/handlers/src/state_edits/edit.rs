@@ -63,32 +63,51 @@ impl Editor<'_> {
         &self,
         decide: impl Fn(&EstateReading) -> Result<(T, Edits), EditError>,
     ) -> Result<Edited<T>, RunError> {
+        if let Some(header) = self.estate.known_header().await? {
+            header.refuse_unfinished_edit(None)?;
+        }
         Ok(self.edit_in_run(None, decide).await?.0)
     }
 
-    /// Like [`Editor::edit`], for edits of which a plan must see all or none. Plans are refused from
-    /// the first write until the same `command` has made the last one, or finds that it cannot edit.
+    /// Like [`Editor::edit`], for edits of which a plan must see all or none. Plans and other edits
+    /// are refused from the first write until the same `command` has made the last one.
     ///
     /// # Errors
     /// As [`Editor::edit`].
-    pub async fn edit_all<T>(
+    pub async fn edit_all<T: Default>(
         &self,
         command: &str,
         decide: impl Fn(&EstateReading) -> Result<(T, Edits), EditError>,
     ) -> Result<Edited<T>, RunError> {
-        let edited = self.edit_in_run(Some(command), decide).await.map(|(edited, _)| edited);
-        let has_ended = match &edited {
-            Ok(edited) => edited.errors.is_empty(),
-            Err(error) => matches!(error, RunError::Edit(_)),
-        };
-        if has_ended {
-            let end = |commands: &mut BTreeSet<String>| commands.retain(|other| other != command);
-            self.estate.change_unfinished_edits(end).await?;
+        let mut is_resumed = false;
+        if let Some(header) = self.estate.known_header().await? {
+            header.refuse_unfinished_edit(Some(command))?;
+            is_resumed = header.unfinished_edits().contains(command);
         }
-        edited
+        let decide = |reading: &EstateReading| match decide(reading) {
+            Err(EditError::NothingToMove(_) | EditError::NothingToForget) if is_resumed => {
+                Ok(Default::default())
+            }
+            decided => decided,
+        };
+        let (edited, _) = self.edit_in_run(Some(command), decide).await?;
+        if edited.errors.is_empty() {
+            self.end(command).await?;
+        }
+        Ok(edited)
     }
 
-    /// Like [`Editor::edit`], and also returns the run that made the edits, if there were any.
+    /// Notes that a command has nothing left to edit.
+    ///
+    /// # Errors
+    /// If the store fails.
+    pub async fn end(&self, command: &str) -> Result<(), RunError> {
+        let end = |commands: &mut BTreeSet<String>| commands.retain(|other| other != command);
+        Ok(self.estate.change_unfinished_edits(end).await?)
+    }
+
+    /// Like [`Editor::edit`], and also returns the run that made the edits, if there were any. It
+    /// lists `command` as unfinished, and leaves ending it to the caller.
     pub(crate) async fn edit_in_run<T>(
         &self,
         command: Option<&str>,
@@ -141,7 +160,7 @@ impl Editor<'_> {
             let holds = !verdicts.iter().any(Verdict::is_reject) && again(&now);
             if let Some(command) = command
                 && holds
-                && edits.has_several_instances()
+                && edits.can_end_halfway()
             {
                 let begin = |commands: &mut BTreeSet<String>| commands.extend([command.to_owned()]);
                 self.estate.change_unfinished_edits(begin).await?;

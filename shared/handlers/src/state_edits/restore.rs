@@ -70,11 +70,17 @@ impl Restore {
         self.changes.is_empty() && self.damaged.is_empty()
     }
 
-    /// Makes exactly the changes that were prepared, in one transaction, and returns its run.
+    /// Makes exactly the changes that were prepared, in one transaction, and returns its run. Plans
+    /// are refused until `command` has made all of them. A restore of the whole estate also ends
+    /// every other unfinished edit.
     ///
     /// # Errors
     /// If other runs have changed or claimed the records, or the store fails.
-    pub async fn carry_out(&self, editor: &Editor<'_>) -> Result<Edited<Option<RunId>>, RunError> {
+    pub async fn carry_out(
+        &self,
+        editor: &Editor<'_>,
+        command: &str,
+    ) -> Result<Edited<Option<RunId>>, RunError> {
         // A damaged record cannot be claimed. Once deleted it counts as vanished, so plans stay
         // refused until it is restored.
         for record in &self.damaged {
@@ -87,9 +93,12 @@ impl Restore {
                 restore(reading, &self.past.state, &self.selection, &self.vanished);
             if changes == self.changes { Ok(((), edits)) } else { Err(EditError::RestoreOutdated) }
         };
-        let (edited, run) = editor.edit_in_run(None, decide).await?;
-        if self.selection.is_everything() && edited.errors.is_empty() {
-            estate.change_unfinished_edits(BTreeSet::clear).await?;
+        let (edited, run) = editor.edit_in_run(Some(command), decide).await?;
+        if edited.errors.is_empty() {
+            if self.selection.is_everything() {
+                estate.change_unfinished_edits(BTreeSet::clear).await?;
+            }
+            editor.end(command).await?;
         }
         Ok(Edited { told: run, warnings: edited.warnings, errors: edited.errors })
     }
