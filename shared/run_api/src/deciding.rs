@@ -193,9 +193,9 @@ impl Api<'_> {
             let recorded = approval::record(states, &estate, &id, plan, decision, principal).await;
             if let Err(ApprovalError::Decided(before)) = &recorded
                 && before.decision == Decision::Approved
-                && !state.request.hold.is_empty()
+                && state.request.has_warning()
             {
-                // The run is held in spite of its approval, which stays on record.
+                // The run waits in spite of its approval, which stays on record.
                 if !self.cancel_unless_applying(request, &state, principal).await? {
                     return Err(ApiError::Applying { run: run.to_owned() });
                 }

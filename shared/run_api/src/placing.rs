@@ -51,6 +51,10 @@ impl Api<'_> {
         let run = shown.run.to_string();
         if placement.has_news_for(shown) {
             let show = |origin: &mut Origin| placement.copy_to(origin);
+            // The state comes first, because later steps update it only if the origin differs.
+            self.states
+                .change_run(&shown.estate, &shown.run, |state| show(state.request_copy_mut()))
+                .await?;
             self.states.change_origin(&shown.estate, &shown.run, show).await?;
             let mut warnings = Vec::new();
             if let Some(undone) = &placement.rollback

@@ -32,9 +32,8 @@ pub async fn find_approval(states: &RunStates, state: &Run) -> Option<Approval> 
 fn is_current(approval: &Approval, run: &Run) -> bool {
     let is_same =
         run.progress.plan.as_ref().is_some_and(|plan| plan.plan_digest == approval.plan_digest);
-    let has_warning = !run.request.hold.is_empty() || run.request.needs_override();
     approval.decision == Decision::Declined
-        || (is_same && !(has_warning && run.status() == Status::WaitingForApproval))
+        || (is_same && !(run.request.has_warning() && run.status() == Status::WaitingForApproval))
 }
 
 /// The full report of a run. A step's report that cannot be read is left out.

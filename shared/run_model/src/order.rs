@@ -66,6 +66,8 @@ pub struct RunOrder {
     pub is_paused: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub waits_for_reader: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_off_branch: bool,
     /// The run that blocked it, if it is a preview or from a release up to 0.1.5.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub blocked_by: Option<Blocker>,

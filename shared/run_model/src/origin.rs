@@ -403,6 +403,11 @@ impl Origin {
         self.promotion.as_ref().is_some_and(Promotion::needs_override)
     }
 
+    /// Whether the run has a warning for which it may wait in spite of an approval.
+    pub fn has_warning(&self) -> bool {
+        !self.hold.is_empty() || self.needs_override()
+    }
+
     /// Checks that an invocation names this origin's source archive.
     pub fn check_archive(&self, run: &RunReference) -> Result<(), OriginError> {
         require(self.archive.is_some() && self.archive == run.bundle, "source archive")

@@ -60,6 +60,8 @@ pub struct RunProgress {
     pub is_paused: bool,
     /// Whether `waiting_for` reads this estate, and goes first because the plan is a removal.
     pub waits_for_reader: bool,
+    /// Whether the branch lacked the commit of its push when the run began.
+    pub is_off_branch: bool,
     /// Whether it makes a plan while it waits. This is not stored.
     pub plans_early: bool,
     pub blocked_by: Option<Blocker>,

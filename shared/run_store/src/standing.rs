@@ -71,7 +71,10 @@ impl ShownEstate {
         let Some(estate) = view.estate(name) else { return shown };
         shown.status = Some(estate.status);
         shown.hold = hold_reasons::of_estate(view, deployment, name);
-        shown.hold.extend(record.predecessor.clone().map(HoldReason::Renamed));
+        // A run that has planned before the first apply can note the predecessor after it.
+        if record.applied.is_empty() {
+            shown.hold.extend(record.predecessor.clone().map(HoldReason::Renamed));
+        }
         shown.follows_revert = view.board().follows_revert(name);
         shown.rolled_back = view.board().rolled_back(name).into_iter().map(str::to_owned).collect();
         shown.standing.behind = history.behind();

@@ -147,9 +147,11 @@ async fn admit_push(
         return Ok(Answer::Success { run: step.run.clone() });
     }
     let is_logged = log.since(&commit.sha).is_some() || log.move_with(&commit.sha).is_some();
-    let (code, text) = if !is_logged || log.has_removed(&commit.sha) {
-        (SUPERSEDED, OFF_BRANCH)
-    } else if board.settings_of(estate).is_some() {
+    if !is_logged || log.has_removed(&commit.sha) {
+        step.note(StepOutput::default(), |state| state.progress.is_off_branch = true).await?;
+        return step.failed(SUPERSEDED, StepOutput::default().line(OFF_BRANCH)).await;
+    }
+    let (code, text) = if board.settings_of(estate).is_some() {
         reason_without_run(board, &step.state, &commit)
     } else {
         let record = step.states.estate_record(estate).await?;

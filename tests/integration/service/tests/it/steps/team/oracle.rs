@@ -104,6 +104,8 @@ struct RunHistory {
     may_be_rejected: bool,
     /// Whether a person has cancelled it, or stopped it before its apply.
     is_cancelled: bool,
+    /// Whether the estate had its commit when a person turned it down, which declines no commit.
+    is_declined_rollback: bool,
     is_overridden: bool,
     /// The person who has approved its early plan, or has tried to when `api` died.
     early_approver: Option<Person>,
@@ -120,8 +122,6 @@ struct EstateHistory {
     settled: BTreeSet<usize>,
     /// The runs that people have declined or cancelled.
     rejected: Vec<Run>,
-    /// The commits that it had when a person turned down a rollback to them.
-    kept: BTreeSet<usize>,
     /// Whether a person has requested the last apply.
     is_submitted: bool,
     /// The runs that people have stopped since the last full apply.
@@ -538,6 +538,18 @@ impl Oracle {
         self.estates[run.estate].rejected.push(run.clone());
     }
 
+    /// A person has declined a run, and was told that it is cancelled.
+    pub(super) fn rejected_after_approval(&mut self, run: &Run, person: Person) {
+        assert_ne!(person, PLANNER, "a rejection was accepted without the permission: {run:?}");
+        let history = self.history(&run.id);
+        let was_approved = history.approved != 0 || history.early_approver.is_some();
+        assert!(
+            was_approved || history.is_reviewed || history.is_cancelled,
+            "a declined run is called cancelled: {run:?}"
+        );
+        self.cancelled(run);
+    }
+
     pub(super) fn may_have_rejected(&mut self, run: &Run) {
         self.history(&run.id).may_be_rejected = true;
         self.allow_hold(run.estate);
@@ -584,9 +596,10 @@ impl Oracle {
     /// commit was labelled as a rollback.
     pub(super) fn applied(&mut self, run: &Run, is_labelled: bool) {
         self.history(&run.id).is_applied = true;
-        let is_rollback = run.is_full
+        let is_older = !run.is_destroy
             && self.undoes(run, self.estates[run.estate].applied)
             && (is_labelled || self.undoes(run, self.applied_before(run)));
+        let is_rollback = run.is_full && is_older;
         let RunHistory { mut is_approved, is_reviewed, is_rejected, early_approver, .. } =
             self.runs[&run.id];
         // Neither an early approval nor a review approves a held run.
@@ -597,7 +610,7 @@ impl Oracle {
             self.count("applies by early approval");
             is_approved = true;
         }
-        assert!(is_labelled || !is_rollback, "an older commit is applied without a label: {run:?}");
+        assert!(is_labelled || !is_older, "an older commit is applied without a label: {run:?}");
         self.check_parts(run, is_labelled);
         assert!(!is_rejected, "a rejected run is applied: {run:?}");
         assert!(!self.runs[&run.id].is_cancelled, "a cancelled run is applied: {run:?}");
@@ -623,9 +636,7 @@ impl Oracle {
         } else {
             self.count("applies with options");
         }
-        // A run with options has no label. Its approver was warned of the commit that it undoes.
-        let undoes_part = !run.is_full && self.undoes(run, self.estates[run.estate].applied);
-        if is_labelled || run.is_destroy || undoes_part {
+        if is_labelled || run.is_destroy {
             self.left_branch(run.estate);
             self.allow_later_holds(run.estate, Problem::RolledBack);
         }

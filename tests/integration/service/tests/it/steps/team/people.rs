@@ -271,7 +271,9 @@ impl Team {
         let response = self.decide(run, person, "reject", false);
         let run = self.describe(run);
         match &response {
-            Some(Ok(body)) if body["decision"] == "cancelled" => self.oracle.cancelled(&run),
+            Some(Ok(body)) if body["decision"] == "cancelled" => {
+                self.oracle.rejected_after_approval(&run, person);
+            }
             Some(Ok(_)) => self.oracle.rejected(&run, person),
             None => self.oracle.may_have_rejected(&run),
             Some(Err(_)) => {}

@@ -38,8 +38,8 @@ const MIXED_ROLLOUTS: [u64; 1] = [941_157];
 /// Seeds in which a reader follows a later commit's outputs, and a renamed estate is applied while
 /// another of its runs plans.
 const OVERLAPS: [u64; 2] = [2_200_033, 2_200_198];
-/// Seeds in which a run with options undoes a part of a later commit, a push has only a retry and
-/// a submit at its commit, and a host lags behind a push that leaves an estate unaffected.
+/// Seeds in which a waiting run with options becomes a rollback, a push has only a retry and a
+/// submit at its commit, and a host lags behind a push that leaves an estate unaffected.
 const BYSTANDERS: [u64; 3] = [2_200_365, 2_200_520, 2_200_555];
 const SOAK: Range<u64> = 0..200;
 const ACTIONS: usize = 5;

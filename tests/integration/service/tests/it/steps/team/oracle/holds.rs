@@ -97,9 +97,8 @@ impl Oracle {
         self.set_back(run, Problem::Declined);
         let git = &self.host.lock().git;
         let history = &mut self.estates[run.estate];
-        if run.is_requested && git.contains(history.applied, run.commit) {
-            history.kept.insert(run.commit);
-        }
+        self.runs.entry(run.id.clone()).or_default().is_declined_rollback =
+            run.is_requested && git.contains(history.applied, run.commit);
         let applies_branch = run.is_full
             && (!run.is_requested || run.commit == git.head)
             && !self.rewritten.contains(&run.commit)

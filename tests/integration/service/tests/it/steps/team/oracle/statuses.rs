@@ -66,7 +66,9 @@ impl Oracle {
         let history = &self.estates[estate];
         let is_sure = |run: &&Run| {
             let events = &self.runs[&run.id];
-            run.is_full && (events.is_rejected || events.is_cancelled)
+            run.is_full
+                && !events.is_declined_rollback
+                && (events.is_rejected || events.is_cancelled)
         };
         history.rejected.iter().filter(is_sure).any(|run| run.commit == commit)
     }
@@ -114,7 +116,6 @@ impl Oracle {
                 let stays_red = context != "plumbline"
                     && git.changes(commit, estate)
                     && self.is_rejected(commit, estate)
-                    && !self.estates[estate].kept.contains(&commit)
                     && !self.estates[estate].settled.contains(&commit);
                 assert!(!stays_red, "{context} is green, but commit {commit} was rejected");
             }
@@ -153,11 +154,13 @@ impl Oracle {
                 self.count("queued commits that are not applied");
             }
             estates.retain(|estate| {
-                let EstateHistory { endings, knowledge, rollback_request, .. } =
+                let EstateHistory { applied, endings, knowledge, rollback_request, .. } =
                     &self.estates[*estate];
                 // A rolled-back estate plans no later commit, so it cannot rule one out.
                 git.changes(commit, *estate)
-                    || (rollback_request.is_some() && knowledge.is_doubtful(commit))
+                    || (rollback_request.is_some()
+                        && knowledge.is_doubtful(commit)
+                        && !git.contains(*applied, commit))
                     || endings.passed_over.last() >= Some(&commit)
                     || endings.unsuccessful.last() >= Some(&commit)
             });
