@@ -172,7 +172,8 @@ impl Api<'_> {
             // has then started the jobs that it had left.
             let recorded = approval::find(&self.states, &estate, &id).await?;
             let is_done = recorded.is_some_and(|recorded| {
-                (was_waiting || (request.is_repeated() && recorded.principal == *principal))
+                (was_waiting || request.is_repeated())
+                    && recorded.principal == *principal
                     && recorded.decision == decision
                     && recorded.plan_digest == body.plan_digest
             });

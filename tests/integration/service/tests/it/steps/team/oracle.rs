@@ -247,7 +247,7 @@ impl Oracle {
             self.left_branch(estate);
             self.allow_later_holds(estate, Problem::RolledBack);
             self.estates[estate].rollback_request = Some(head_inputs);
-            self.estates[estate].holds.may_lack_rollback = true;
+            self.may_lack_rollback(estate);
         }
     }
 

@@ -29,8 +29,8 @@ pub(super) struct Holds {
     inherited_since: Option<Moment>,
     /// The start of the last run that has applied the head, or has found nothing to do there.
     head_settled: Moment,
-    /// Whether a person has requested a rollback, and none has seen a plan succeed since.
-    pub(super) may_lack_rollback: bool,
+    /// When a rollback was last requested or replaced, unless a person has seen a plan succeed since.
+    lacked_rollback: Option<Moment>,
 }
 
 impl Holds {
@@ -45,6 +45,12 @@ impl Oracle {
     /// Something has happened that may hold an estate.
     pub(in super::super) fn allow_hold(&mut self, estate: usize) {
         self.estates[estate].holds.possible_since = Some(self.tick());
+    }
+
+    /// A rollback was requested or replaced, and may never be applied.
+    pub(super) fn may_lack_rollback(&mut self, estate: usize) {
+        self.allow_hold(estate);
+        self.estates[estate].holds.lacked_rollback = Some(self.now);
     }
 
     pub(super) fn may_be_held(&self, estate: usize) -> bool {
@@ -162,8 +168,11 @@ impl Oracle {
                 || is_brought_back
                 || decision.heads.contains(&git.tree(run.commit)[run.estate])
         });
-        holds.may_lack_rollback &= !has_changes && !run.is_requested;
-        if run.commit == git.head && !holds.may_lack_rollback {
+        // The request that replaces a rollback does not also end its hold.
+        holds
+            .lacked_rollback
+            .take_if(|since| has_changes || (run.is_requested && history.started > *since));
+        if run.commit == git.head && holds.lacked_rollback.is_none() {
             holds.head_settled = history.started;
         }
     }

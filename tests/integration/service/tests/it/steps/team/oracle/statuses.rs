@@ -30,13 +30,17 @@ impl Oracle {
         outcome: Outcome,
         code: Option<&str>,
     ) {
+        let is_passed_over = outcome == Outcome::Superseded || code == Some(SUPERSEDED);
+        if is_passed_over && run.is_requested && self.undoes(run, self.estates[run.estate].applied)
+        {
+            self.may_lack_rollback(run.estate);
+        }
         let history = &mut self.estates[run.estate];
         // No later run makes up for a rollback to a commit that has never had a run of its own.
         let is_rollback = run.is_requested
             && self.host.lock().git.contains(history.applied, run.commit)
             && !history.settled.contains(&run.commit);
         let endings = &mut history.endings;
-        let is_passed_over = outcome == Outcome::Superseded || code == Some(SUPERSEDED);
         if is_passed_over && !is_rollback {
             endings.passed_over.insert(run.commit);
         } else {
