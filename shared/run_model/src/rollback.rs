@@ -25,8 +25,8 @@ pub enum LeftOut {
     Unfinished(RunId),
 }
 
-/// The newest commit before `commit` whose files all these estates have had. A commit in between
-/// may have been rejected in some of them.
+/// The newest commit of the branch before `commit` whose files all these estates have had. A commit
+/// in between may have been rejected in some of them.
 pub fn earlier_commit<'r>(
     board: &Board,
     records: &'r BTreeMap<EstateReference, EstateRecord>,
@@ -40,7 +40,9 @@ pub fn earlier_commit<'r>(
         let mut had = BTreeSet::new();
         for applied in &record.applied {
             if let Some(push) = board.push_of(estate, &applied.commit).filter(|push| *push < own) {
-                candidates.insert(push, applied.commit.as_str());
+                if !board.has_removed(estate, push) {
+                    candidates.insert(push, applied.commit.as_str());
+                }
                 had.insert(board.last_concern(estate, push));
             }
         }

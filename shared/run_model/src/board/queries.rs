@@ -61,6 +61,13 @@ impl Board {
         pushes.iter().rfind(|push| push.commit == commit).map(|push| push.at)
     }
 
+    /// Whether a force push has removed a push from an estate's branch.
+    pub fn has_removed(&self, name: &EstateReference, push: Tick) -> bool {
+        let Some(index) = self.estates.get_index_of(name) else { return false };
+        let mut later = self.pushes(index).iter().rev().take_while(|later| later.at > push);
+        later.any(|later| later.kept.is_some_and(|kept| kept < push))
+    }
+
     /// The last push up to `until` that may concern an estate.
     pub fn last_concern(&self, name: &EstateReference, until: Tick) -> Tick {
         let index = self.estates.get_index_of(name);
