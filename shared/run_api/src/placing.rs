@@ -10,7 +10,7 @@ use run_model::hold::HoldReason;
 use run_model::origin::Origin;
 use run_model::placement::Placement;
 use run_model::promotion::Promotion;
-use run_model::run::{Run, lifecycle};
+use run_model::run::{Run, StoredRun, lifecycle};
 use run_store::states::RunStateError;
 
 impl Api<'_> {
@@ -52,9 +52,12 @@ impl Api<'_> {
         if placement.has_news_for(shown) {
             let show = |origin: &mut Origin| placement.copy_to(origin);
             // The state comes first, because later steps update it only if the origin differs.
-            self.states
-                .change_run(&shown.estate, &shown.run, |state| show(state.request_copy_mut()))
-                .await?;
+            let copy = |state: &mut StoredRun| show(state.request_copy_mut());
+            match self.states.change_run(&shown.estate, &shown.run, copy).await {
+                // Another run can apply the plan of one that has ended.
+                Ok(_) | Err(RunStateError::Ended { .. }) => {}
+                Err(error) => return Err(error.into()),
+            }
             self.states.change_origin(&shown.estate, &shown.run, show).await?;
             let mut warnings = Vec::new();
             if let Some(undone) = &placement.rollback

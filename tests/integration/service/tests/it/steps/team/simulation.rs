@@ -41,8 +41,9 @@ const OVERLAPS: [u64; 2] = [2_200_033, 2_200_198];
 /// Seeds in which a waiting run with options becomes a rollback, a push has only a retry and a
 /// submit at its commit, and a host lags behind a push that leaves an estate unaffected.
 const BYSTANDERS: [u64; 3] = [2_200_365, 2_200_520, 2_200_555];
-/// Seeds in which an empty submit replaces a rollback, and an author approves after someone else.
-const LATECOMERS: [u64; 2] = [2_201_021, 2_201_300];
+/// Seeds in which an empty submit replaces a rollback, an author approves after someone else, and a
+/// run is repeated at a later commit.
+const LATECOMERS: [u64; 3] = [2_201_021, 2_201_300, 2_201_684];
 const SOAK: Range<u64> = 0..200;
 const ACTIONS: usize = 5;
 /// The most scheduled checks after the last action that may still start a run.

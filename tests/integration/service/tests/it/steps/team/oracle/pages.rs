@@ -32,8 +32,12 @@ impl Oracle {
                 self.count("rejections that are shown");
             }
             if is_push && !run.has_cause {
-                let is_own =
-                    run.commit == position(&shown.name) && (*is_retry || !run.is_requested);
+                // After an outage, its run is repeated at the head, which may be for other estates.
+                let git = &self.host.lock().git;
+                let push = position(&shown.name);
+                let has_same_changes = git.contains(run.commit, push)
+                    && git.edits(run.estate, push, run.commit).is_empty();
+                let is_own = has_same_changes && (*is_retry || !run.is_requested);
                 assert!(is_own, "the page of a push shows another run: {run:?} in {shown:?}");
             }
             if !is_push && is_rollback && shown.offered.contains(&run.id) {
