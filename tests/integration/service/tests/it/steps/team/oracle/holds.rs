@@ -29,7 +29,7 @@ pub(super) struct Holds {
     inherited_since: Option<Moment>,
     /// The start of the last run that has applied the head, or has found nothing to do there.
     head_settled: Moment,
-    /// When a rollback was last requested or replaced, unless a person has seen a plan succeed since.
+    /// When a rollback was last requested or replaced, unless a person has since seen a success.
     lacked_rollback: Option<Moment>,
 }
 
