@@ -179,7 +179,7 @@ pub async fn give_back(
     if let Some(plan) = header.under_way.first() {
         return Err(HandoverError::Unsettled(format!("the apply of plan {plan} has not ended")));
     }
-    header.refuse_unfinished_edit(None)?;
+    header.refuse_unfinished_edit()?;
     if let Some(address) = reading.unsettled().next() {
         return Err(HandoverError::Unsettled(format!("{address} may exist without a record")));
     }

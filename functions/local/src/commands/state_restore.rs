@@ -27,24 +27,19 @@ async fn restore(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     };
     let selection = selection(flags)?;
     let editable = Editable::open(session).await?;
-    let restore = Restore::prepare(&editable.estate, name, selection).await?;
-    report_caveats(&restore.past);
-    let name = &restore.past.name;
     let addresses: String =
         flags.positional.iter().map(|text| format!(" {}", shell_quoted(text))).collect();
-    let command = format!("state restore -to={name}{addresses}");
-    let is_dry_run = flags.switch("dry-run", false);
+    let restore = Restore::prepare(&editable.estate, name, selection, &addresses).await?;
+    report_caveats(&restore.past);
     if restore.is_empty() {
-        if !is_dry_run {
-            editable.editor(session).end(&command).await?;
-        }
+        let name = &restore.past.name;
         session
             .reporter
             .print(&format!("Nothing to restore: no selected record differs from {name}.\n"));
         return Ok(0);
     }
     session.reporter.write(|out| write_preview(&restore, out));
-    if is_dry_run {
+    if flags.switch("dry-run", false) {
         return Ok(0);
     }
     if !record_edit::approved(session, flags).await? {
@@ -52,7 +47,7 @@ async fn restore(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         return Ok(1);
     }
     crate::signals::finish_edit();
-    let edited = restore.carry_out(&editable.editor(session), &command).await?;
+    let edited = restore.carry_out(&editable.editor(session)).await?;
     let (run, complete) = record_edit::report(session, edited);
     if !complete {
         return Ok(1);
@@ -78,6 +73,9 @@ fn write_preview(restore: &Restore, out: &mut dyn Write) -> io::Result<()> {
     }
     for record in &restore.damaged {
         writeln!(out, "  ! {} is damaged, and its content will be discarded", record.key)?;
+    }
+    for command in &restore.abandoned {
+        writeln!(out, "  ! `{PLUMB} {command}` has not finished, and will no longer stop plans")?;
     }
     writeln!(out, "\nReal infrastructure is not changed.")?;
     let abandons_objects = restore.changes.iter().any(|change| {

@@ -156,10 +156,9 @@ fn half_of_a_restore_is_never_planned_from() {
     kill_edit_at_each_point(&[&counted("a"), &moved], command, &counted("a"));
 }
 
-#[test]
-fn a_move_that_the_store_has_cut_short_stops_plans_until_it_is_undone() {
-    let server = BucketServer::start();
-    let scene = scene(&server);
+/// An estate whose move from `a` to `b` the store has cut short, and its state from before.
+fn half_moved(server: &BucketServer) -> (Scene, String) {
+    let scene = scene(server);
     scene.succeed(&["apply", "-auto-approve"]);
     let backup = scene.succeed(&["state", "pull"]).stdout;
     let is_claimed = AtomicBool::new(false);
@@ -170,11 +169,30 @@ fn a_move_that_the_store_has_cut_short_stops_plans_until_it_is_undone() {
     });
     assert_eq!(scene.run(&["state", "mv", "terraform_data.a", "terraform_data.b"]).code, 1);
     server.pass_all();
-    let command = "plumb state mv 'terraform_data.a' 'terraform_data.b'";
+    (scene, backup)
+}
+
+const MOVE: &str = "plumb state mv 'terraform_data.a' 'terraform_data.b'";
+
+#[test]
+fn a_move_that_the_store_has_cut_short_stops_plans_until_it_is_undone() {
+    let server = BucketServer::start();
+    let (scene, backup) = half_moved(&server);
     scene.write("backup.json", backup.as_bytes());
     for refused in ["apply -auto-approve", "state rm terraform_data.b", "state push backup.json"] {
-        scene.run(&Vec::from_iter(refused.split(' '))).assert_refused(command);
+        scene.run(&Vec::from_iter(refused.split(' '))).assert_refused(MOVE);
     }
     scene.succeed(&["state", "push", "-force", "backup.json"]);
     assert_eq!(scene.run(&["plan", "-detailed-exitcode"]).code, 0);
+}
+
+#[test]
+fn a_restore_that_changes_no_record_asks_before_it_abandons_a_move() {
+    let server = BucketServer::start();
+    let (scene, _) = half_moved(&server);
+    let declined = scene.run_with(&["state", "restore", "-to=latest"], &[], "no\n");
+    assert!(declined.stdout.contains(MOVE), "{}", declined.stdout);
+    scene.run(&["plan"]).assert_refused(MOVE);
+    scene.succeed(&["state", "restore", "-to=latest", "-auto-approve"]);
+    scene.succeed(&["plan"]);
 }

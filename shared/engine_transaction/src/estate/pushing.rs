@@ -134,7 +134,7 @@ impl Estate {
         let recorded = self.recorded(&header, on_damage).await?;
         let vanished = self.vanished(&recorded.reading).await?;
         if !is_resumed && rules == PushRules::Checked {
-            header.refuse_unfinished_edit(None)?;
+            header.refuse_unfinished_edit()?;
             check_rules(state, &header, &recorded.reading.state)?;
             let lost = vanished.iter().filter(|address| !state.instances.contains_key(*address));
             let addresses = Vec::from_iter(lost.cloned());

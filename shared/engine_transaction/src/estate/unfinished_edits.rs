@@ -12,9 +12,9 @@ impl EstateHeader {
     }
 
     /// # Errors
-    /// If any command but `own` is unfinished.
-    pub fn refuse_unfinished_edit(&self, own: Option<&str>) -> Result<(), EstateError> {
-        match self.unfinished_edits().into_iter().find(|command| Some(command.as_str()) != own) {
+    /// If a command is unfinished.
+    pub fn refuse_unfinished_edit(&self) -> Result<(), EstateError> {
+        match self.unfinished_edits().pop_first() {
             Some(command) => Err(EstateError::UnfinishedEdit { command }),
             None => Ok(()),
         }
@@ -31,7 +31,7 @@ impl EstateReading {
     /// # Errors
     /// If a command is unfinished.
     pub fn refuse_unfinished_edit(&self) -> Result<(), EstateError> {
-        self.header.as_ref().map_or(Ok(()), |header| header.refuse_unfinished_edit(None))
+        self.header.as_ref().map_or(Ok(()), EstateHeader::refuse_unfinished_edit)
     }
 }
 

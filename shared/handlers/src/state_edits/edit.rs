@@ -64,7 +64,7 @@ impl Editor<'_> {
         decide: impl Fn(&EstateReading) -> Result<(T, Edits), EditError>,
     ) -> Result<Edited<T>, RunError> {
         if let Some(header) = self.estate.known_header().await? {
-            header.refuse_unfinished_edit(None)?;
+            header.refuse_unfinished_edit()?;
         }
         Ok(self.edit_in_run(None, decide).await?.0)
     }
@@ -79,10 +79,12 @@ impl Editor<'_> {
         command: &str,
         decide: impl Fn(&EstateReading) -> Result<(T, Edits), EditError>,
     ) -> Result<Edited<T>, RunError> {
-        let mut is_resumed = false;
-        if let Some(header) = self.estate.known_header().await? {
-            header.refuse_unfinished_edit(Some(command))?;
-            is_resumed = header.unfinished_edits().contains(command);
+        let header = self.estate.known_header().await?;
+        let is_resumed = header.iter().any(|header| header.unfinished_edits().contains(command));
+        if let Some(header) = header
+            && !is_resumed
+        {
+            header.refuse_unfinished_edit()?;
         }
         let decide = |reading: &EstateReading| match decide(reading) {
             Err(EditError::NothingToMove(_) | EditError::NothingToForget) if is_resumed => {
@@ -92,18 +94,10 @@ impl Editor<'_> {
         };
         let (edited, _) = self.edit_in_run(Some(command), decide).await?;
         if edited.errors.is_empty() {
-            self.end(command).await?;
+            let end = |commands: &mut BTreeSet<String>| commands.retain(|other| other != command);
+            self.estate.change_unfinished_edits(end).await?;
         }
         Ok(edited)
-    }
-
-    /// Notes that a command has nothing left to edit.
-    ///
-    /// # Errors
-    /// If the store fails.
-    pub async fn end(&self, command: &str) -> Result<(), RunError> {
-        let end = |commands: &mut BTreeSet<String>| commands.retain(|other| other != command);
-        Ok(self.estate.change_unfinished_edits(end).await?)
     }
 
     /// Like [`Editor::edit`], and also returns the run that made the edits, if there were any. It

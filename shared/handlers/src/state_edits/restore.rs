@@ -24,13 +24,18 @@ pub struct Restore {
     pub lost_guards: Vec<(ResourceInstance, Guard)>,
     /// The damaged records that are discarded.
     pub damaged: Vec<DamagedRecord>,
+    /// The unfinished edits that it ends. A restore of the whole estate ends them all.
+    pub abandoned: BTreeSet<String>,
+    /// The command that repeats this restore.
+    command: String,
+    is_resumed: bool,
     selection: Selection,
     vanished: BTreeMap<ResourceInstance, Arc<InstanceState>>,
 }
 
 impl Restore {
     /// Compares the selected records with the state that the history has under `name`. Nothing is
-    /// written.
+    /// written. `addresses` are the arguments that select them, each quoted and after a space.
     ///
     /// # Errors
     /// If the history cannot rebuild these records exactly, or the store fails.
@@ -38,6 +43,7 @@ impl Restore {
         estate: &Estate,
         name: &str,
         selection: Selection,
+        addresses: &str,
     ) -> Result<Restore, RunError> {
         let past = estate.past_state(name).await?;
         past.require(&selection)?;
@@ -62,25 +68,40 @@ impl Restore {
             .iter()
             .filter_map(|change| lost_guard(&reading.state, &past.state, change))
             .collect();
-        Ok(Restore { past, changes, lost_guards, damaged, selection, vanished })
+        let command = format!("state restore -to={}{addresses}", past.name);
+        let mut abandoned =
+            reading.header.map(|header| header.unfinished_edits()).unwrap_or_default();
+        let is_resumed = abandoned.remove(&command);
+        if !selection.is_everything() {
+            abandoned.clear();
+        }
+        Ok(Restore {
+            past,
+            changes,
+            lost_guards,
+            damaged,
+            abandoned,
+            command,
+            is_resumed,
+            selection,
+            vanished,
+        })
     }
 
-    /// Whether the records already match the earlier state.
+    /// Whether the records already match the earlier state, and there is no edit to end.
     pub fn is_empty(&self) -> bool {
-        self.changes.is_empty() && self.damaged.is_empty()
+        self.changes.is_empty()
+            && self.damaged.is_empty()
+            && self.abandoned.is_empty()
+            && !self.is_resumed
     }
 
     /// Makes exactly the changes that were prepared, in one transaction, and returns its run. Plans
-    /// are refused until `command` has made all of them. A restore of the whole estate also ends
-    /// every other unfinished edit.
+    /// are refused until all of them are made.
     ///
     /// # Errors
     /// If other runs have changed or claimed the records, or the store fails.
-    pub async fn carry_out(
-        &self,
-        editor: &Editor<'_>,
-        command: &str,
-    ) -> Result<Edited<Option<RunId>>, RunError> {
+    pub async fn carry_out(&self, editor: &Editor<'_>) -> Result<Edited<Option<RunId>>, RunError> {
         // A damaged record cannot be claimed. Once deleted it counts as vanished, so plans stay
         // refused until it is restored.
         for record in &self.damaged {
@@ -93,12 +114,13 @@ impl Restore {
                 restore(reading, &self.past.state, &self.selection, &self.vanished);
             if changes == self.changes { Ok(((), edits)) } else { Err(EditError::RestoreOutdated) }
         };
-        let (edited, run) = editor.edit_in_run(Some(command), decide).await?;
+        let (edited, run) = editor.edit_in_run(Some(&self.command), decide).await?;
         if edited.errors.is_empty() {
-            if self.selection.is_everything() {
-                estate.change_unfinished_edits(BTreeSet::clear).await?;
-            }
-            editor.end(command).await?;
+            let has_ended =
+                |other: &String| *other == self.command || self.abandoned.contains(other);
+            estate
+                .change_unfinished_edits(|commands| commands.retain(|other| !has_ended(other)))
+                .await?;
         }
         Ok(Edited { told: run, warnings: edited.warnings, errors: edited.errors })
     }
