@@ -2,6 +2,7 @@
 
 use crate::failure::Failure;
 use crate::flags::{Flags, UsageError};
+use crate::reporter::to_stderr;
 use crate::session::Session;
 use crate::whole_file::{self, Readers};
 use crate::{prompt, waiting};
@@ -81,6 +82,14 @@ impl Editable {
     /// If the file cannot be written.
     pub(super) async fn back_up(&self, session: &Session, flags: &Flags) -> Result<(), Failure> {
         let Some(name) = flags.value("backup").filter(|name| *name != "-") else { return Ok(()) };
+        // A repeated command must not replace the backup from before its first attempt.
+        let header = self.estate.known_header().await.map_err(RunError::from)?;
+        if header.is_some_and(|header| !header.unfinished_edits().is_empty()) {
+            to_stderr(&format!(
+                "Note: {name} is not written, because an earlier edit has not finished.\n"
+            ));
+            return Ok(());
+        }
         let text = state_as_file(&self.estate, TERRAFORM_VERSION).await?;
         let path = session.directory.path.join(name);
         whole_file::write(&path, &text, Readers::Owner).map_err(|error| {

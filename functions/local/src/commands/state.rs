@@ -154,6 +154,9 @@ async fn file(session: &Session, flags: &Flags) -> Result<u8, Failure> {
         None => {
             let reading = estate.read().await.map_err(RunError::from)?;
             foreign = foreign_fields(&reading);
+            if let Err(error) = reading.refuse_unfinished_edit() {
+                to_stderr(&format!("Warning: {error}.\n"));
+            }
             for address in estate.vanished(&reading).await.map_err(RunError::from)? {
                 to_stderr(&format!(
                     "Warning: this state lacks {address}, whose record has vanished. The history has it: {PLUMB} state pull -at=latest\n"

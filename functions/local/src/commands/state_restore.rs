@@ -55,7 +55,9 @@ async fn restore(session: &Session, flags: &Flags) -> Result<u8, Failure> {
     session.reporter.print(&format!(
         "\nRestored. Run \"{PLUMB} plan\" to compare the records with real infrastructure.\n"
     ));
-    if let Some(run) = run {
+    if let Some(run) = run
+        && !restore.starts_halfway
+    {
         session
             .reporter
             .print(&format!("To undo: {PLUMB} state restore -to=before-{run}{addresses}\n"));

@@ -159,6 +159,8 @@ fn half_of_a_restore_is_never_planned_from() {
 /// An estate whose move from `a` to `b` the store has cut short, and its state from before.
 fn half_moved(server: &BucketServer) -> (Scene, String) {
     let scene = scene(server);
+    let mirror = b"mirror = { path = \"mirror.tfstate\" }\n";
+    scene.write("plumb.toml", &[&scene.read("plumb.toml"), &mirror[..]].concat());
     scene.succeed(&["apply", "-auto-approve"]);
     let backup = scene.succeed(&["state", "pull"]).stdout;
     let is_claimed = AtomicBool::new(false);
@@ -187,12 +189,15 @@ fn a_move_that_the_store_has_cut_short_stops_plans_until_it_is_undone() {
 }
 
 #[test]
-fn a_restore_that_changes_no_record_asks_before_it_abandons_a_move() {
+fn the_latest_state_the_mirror_and_the_backup_are_those_from_before_an_unfinished_move() {
     let server = BucketServer::start();
-    let (scene, _) = half_moved(&server);
-    let declined = scene.run_with(&["state", "restore", "-to=latest"], &[], "no\n");
-    assert!(declined.stdout.contains(MOVE), "{}", declined.stdout);
-    scene.run(&["plan"]).assert_refused(MOVE);
-    scene.succeed(&["state", "restore", "-to=latest", "-auto-approve"]);
-    scene.succeed(&["plan"]);
+    let (scene, backup) = half_moved(&server);
+    scene.write("backup.json", backup.as_bytes());
+    scene.run(&["state", "rm", "-backup=backup.json", "terraform_data.b"]).assert_refused(MOVE);
+    assert_eq!(scene.read("backup.json"), backup.as_bytes());
+    assert!(!String::from_utf8(scene.read("mirror.tfstate")).unwrap().contains("\"b\""));
+    assert!(flat(&scene.succeed(&["state", "pull"]).stderr).contains(MOVE));
+    let restored = scene.succeed(&["state", "restore", "-to=latest", "-auto-approve"]).stdout;
+    assert!(restored.contains(MOVE) && !restored.contains("To undo"), "{restored}");
+    assert_eq!(scene.run(&["plan", "-detailed-exitcode"]).code, 0);
 }

@@ -46,6 +46,10 @@ impl OwnState<'_> {
             if found.is_none() && !has_lineage_of(&header, &file) {
                 return Ok(Kept::Gone);
             }
+            // Terraform would plan from half of the edit.
+            if !header.unfinished_edits().is_empty() {
+                return Ok(Kept::UpToDate);
+            }
             let looks_current = self.looks_current(&header, found.as_ref(), &file);
             let was_mirrored = was_mirrored(&header, &file);
             if looks_current && was_mirrored {

@@ -85,7 +85,8 @@ pub trait MirrorPlace: Send + Sync {
 }
 
 /// Updates the mirror from the records. It replaces only a state that was migrated or written from
-/// the records. If several runs end at once, the last one leaves it up to date.
+/// the records. If several runs end at once, the last one leaves it up to date. It keeps the
+/// state from before an unfinished edit, because Terraform would plan from half of it.
 ///
 /// # Errors
 /// If the mirror's location holds any other state, or the mirror cannot be written.
@@ -97,6 +98,9 @@ pub(crate) async fn keep(estate: &Estate, place: &dyn MirrorPlace) -> Result<(),
         let Some(header) = estate.read_header().await? else {
             return Ok(());
         };
+        if !header.unfinished_edits().is_empty() {
+            return Ok(());
+        }
         let present = held.as_ref().map(|held| &held.content).filter(|content| !content.is_empty());
         let pointer = present.and_then(|file| Pointer::find(file));
         // A mirror that is also the migrated Terraform state (it has a `Pointer`) stays one serial

@@ -14,7 +14,19 @@ use values::address::ResourceInstance;
 
 impl Edits {
     /// Writes the edits and returns the errors. One failed edit does not stop the others.
-    pub async fn carry_out(&self, executing: &Executing) -> Vec<RecordError> {
+    /// If they can end halfway, `command` is listed as unfinished first.
+    pub async fn carry_out(
+        &self,
+        executing: &Executing,
+        command: Option<&str>,
+    ) -> Vec<RecordError> {
+        if let Some(command) = command
+            && self.can_end_halfway()
+            && let Err(error) = executing.begin_edit(command).await
+        {
+            let detail = format!("{error}. Run the same command again.");
+            return vec![RecordError::new("No record was changed", detail)];
+        }
         let recorder = executing.recorder();
         let state = &executing.reading().state;
         if self.restoration.has_outputs()

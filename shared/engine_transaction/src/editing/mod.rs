@@ -66,7 +66,7 @@ impl Edits {
     }
 
     /// Whether a crash can leave some records edited, and others not.
-    pub fn can_end_halfway(&self) -> bool {
+    fn can_end_halfway(&self) -> bool {
         self.by_instance.len() > 1 || !self.restoration.is_empty()
     }
 

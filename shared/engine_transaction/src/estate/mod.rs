@@ -112,8 +112,9 @@ pub enum EstateError {
     /// A command has edited only some of its records.
     #[error(
         "`{PLUMB} {command}` has edited only some of its records, so a plan could destroy the \
-         objects that it has not reached yet. Nothing was changed.\n\nIf that command is no longer \
-         running, run it again to finish it"
+         objects that it has not reached yet.\n\nIf that command is no longer \
+         running, run it again in this workspace to finish it, or undo it with `{PLUMB} state \
+         restore -to=latest`"
     )]
     UnfinishedEdit {
         /// The command's arguments, quoted for a shell.

@@ -180,7 +180,7 @@ impl Estate {
         set_file_fields(&mut header, &foreign.file);
         // A state file does not say how its outputs were computed.
         header.set_output_definitions(&BTreeMap::new());
-        header.change_unfinished_edits(BTreeSet::clear);
+        header.end_edits(|_| true);
         let end = Checkpoint {
             header: Some(&header),
             accepted: Losses::All,

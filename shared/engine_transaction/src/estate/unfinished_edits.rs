@@ -3,11 +3,12 @@
 
 use super::{Estate, EstateError, EstateHeader, EstateReading};
 use engine_model::record_format::body::fields::UNFINISHED_EDITS;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 impl EstateHeader {
-    /// The commands that have begun to edit several records, and have not ended.
-    pub fn unfinished_edits(&self) -> BTreeSet<String> {
+    /// The commands that have begun to edit several records, and have not ended. Each has the
+    /// number of the history's entry that it started from.
+    pub fn unfinished_edits(&self) -> BTreeMap<String, u64> {
         UNFINISHED_EDITS.read(&self.unknown).unwrap_or_default()
     }
 
@@ -15,15 +16,15 @@ impl EstateHeader {
     /// If a command is unfinished.
     pub fn refuse_unfinished_edit(&self) -> Result<(), EstateError> {
         match self.unfinished_edits().pop_first() {
-            Some(command) => Err(EstateError::UnfinishedEdit { command }),
+            Some((command, _)) => Err(EstateError::UnfinishedEdit { command }),
             None => Ok(()),
         }
     }
 
-    pub(super) fn change_unfinished_edits(&mut self, change: impl FnOnce(&mut BTreeSet<String>)) {
-        let mut commands = self.unfinished_edits();
-        change(&mut commands);
-        UNFINISHED_EDITS.write(&mut self.unknown, (!commands.is_empty()).then_some(&commands));
+    pub(super) fn end_edits(&mut self, has_ended: impl Fn(&str) -> bool) {
+        let mut edits = self.unfinished_edits();
+        edits.retain(|command, _| !has_ended(command));
+        UNFINISHED_EDITS.write(&mut self.unknown, (!edits.is_empty()).then_some(&edits));
     }
 }
 
@@ -36,17 +37,26 @@ impl EstateReading {
 }
 
 impl Estate {
-    /// Changes the commands that are unfinished. Makes no request if they stay the same.
+    /// Lists a command as unfinished, unless it is listed already.
+    pub(crate) async fn begin_edit(&self, command: &str, entry: u64) -> Result<(), EstateError> {
+        let begin = |header: &mut EstateHeader| {
+            let mut edits = header.unfinished_edits();
+            edits.entry(command.to_owned()).or_insert(entry);
+            UNFINISHED_EDITS.write(&mut header.unknown, Some(&edits));
+        };
+        self.change_header(self.known_header().await?, begin).await.map(drop)
+    }
+
+    /// Takes commands off the list. Makes no request if none of them is on it.
     ///
     /// # Errors
     /// If the store fails.
-    pub async fn change_unfinished_edits(
+    pub async fn end_edits(
         &self,
-        change: impl Fn(&mut BTreeSet<String>) + Send + Sync,
+        has_ended: impl Fn(&str) -> bool + Send + Sync,
     ) -> Result<(), EstateError> {
         if let Some(header) = self.known_header().await? {
-            self.change_header(Some(header), |header| header.change_unfinished_edits(&change))
-                .await?;
+            self.change_header(Some(header), |header| header.end_edits(&has_ended)).await?;
         }
         Ok(())
     }

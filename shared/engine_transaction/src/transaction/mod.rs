@@ -400,6 +400,12 @@ impl Executing {
         self.recorder.clone()
     }
 
+    /// Refuses plans and other edits until `command` has [ended](Estate::end_edits).
+    pub(crate) async fn begin_edit(&self, command: &str) -> Result<(), TransactionError> {
+        let entry = self.history.as_ref().map_or(0, Head::number);
+        Ok(self.transaction.estate.begin_edit(command, entry).await?)
+    }
+
     /// The turns of this invocation.
     pub fn turns(&self) -> Arc<Turns> {
         self.transaction.turns.clone()

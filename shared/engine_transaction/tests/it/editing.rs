@@ -34,7 +34,7 @@ async fn carry_out(estate: &Estate, plan: &str, edits: &Edits) {
     let (reading, verdicts) = begun.verify(&plan, None).await.unwrap();
     assert!(verdicts.iter().all(|verdict| !verdict.is_reject()), "{verdicts:?}");
     let executing = begun.execute(reading, None).await.unwrap();
-    assert_eq!(edits.carry_out(&executing).await, []);
+    assert_eq!(edits.carry_out(&executing, None).await, []);
     executing.commit().await.unwrap();
 }
 

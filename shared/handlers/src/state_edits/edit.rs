@@ -18,7 +18,6 @@ use engine_transaction::transaction::{
     TransactionRequest, is_only_busy,
 };
 use language::diagnostics::Diagnostic;
-use std::collections::BTreeSet;
 use values::remedy::PLUMB;
 
 /// Edits an estate's records on behalf of a principal.
@@ -80,7 +79,8 @@ impl Editor<'_> {
         decide: impl Fn(&EstateReading) -> Result<(T, Edits), EditError>,
     ) -> Result<Edited<T>, RunError> {
         let header = self.estate.known_header().await?;
-        let is_resumed = header.iter().any(|header| header.unfinished_edits().contains(command));
+        let is_resumed =
+            header.iter().any(|header| header.unfinished_edits().contains_key(command));
         if let Some(header) = header
             && !is_resumed
         {
@@ -94,8 +94,7 @@ impl Editor<'_> {
         };
         let (edited, _) = self.edit_in_run(Some(command), decide).await?;
         if edited.errors.is_empty() {
-            let end = |commands: &mut BTreeSet<String>| commands.retain(|other| other != command);
-            self.estate.change_unfinished_edits(end).await?;
+            self.estate.end_edits(|other| other == command).await?;
         }
         Ok(edited)
     }
@@ -152,19 +151,12 @@ impl Editor<'_> {
             let (now, found) = transaction.verify(&plan, Some(&NoProviders)).await?;
             verdicts.extend(found);
             let holds = !verdicts.iter().any(Verdict::is_reject) && again(&now);
-            if let Some(command) = command
-                && holds
-                && edits.can_end_halfway()
-            {
-                let begin = |commands: &mut BTreeSet<String>| commands.extend([command.to_owned()]);
-                self.estate.change_unfinished_edits(begin).await?;
-            }
             Ok::<_, TransactionError>((holds.then_some(now), verdicts))
         };
         match checked.await {
             Ok((Some(now), _)) => {
                 let executing = transaction.execute(now, None).await?;
-                let errors = edits.carry_out(&executing).await;
+                let errors = edits.carry_out(&executing, command).await;
                 executing.commit().await?;
                 Ok(Attempt::Done(errors))
             }

@@ -26,6 +26,8 @@ pub struct Restore {
     pub damaged: Vec<DamagedRecord>,
     /// The unfinished edits that it ends. A restore of the whole estate ends them all.
     pub abandoned: BTreeSet<String>,
+    /// Whether the records are those of an unfinished edit, which is no state to return to.
+    pub starts_halfway: bool,
     /// The command that repeats this restore.
     command: String,
     is_resumed: bool,
@@ -68,9 +70,10 @@ impl Restore {
             .iter()
             .filter_map(|change| lost_guard(&reading.state, &past.state, change))
             .collect();
-        let command = format!("state restore -to={}{addresses}", past.name);
-        let mut abandoned =
-            reading.header.map(|header| header.unfinished_edits()).unwrap_or_default();
+        let command = format!("state restore -to={name}{addresses}");
+        let unfinished = reading.header.map(|header| header.unfinished_edits()).unwrap_or_default();
+        let starts_halfway = !unfinished.is_empty();
+        let mut abandoned: BTreeSet<String> = unfinished.into_keys().collect();
         let is_resumed = abandoned.remove(&command);
         if !selection.is_everything() {
             abandoned.clear();
@@ -81,6 +84,7 @@ impl Restore {
             lost_guards,
             damaged,
             abandoned,
+            starts_halfway,
             command,
             is_resumed,
             selection,
@@ -116,10 +120,8 @@ impl Restore {
         };
         let (edited, run) = editor.edit_in_run(Some(&self.command), decide).await?;
         if edited.errors.is_empty() {
-            let has_ended =
-                |other: &String| *other == self.command || self.abandoned.contains(other);
             estate
-                .change_unfinished_edits(|commands| commands.retain(|other| !has_ended(other)))
+                .end_edits(|other| other == self.command || self.abandoned.contains(other))
                 .await?;
         }
         Ok(Edited { told: run, warnings: edited.warnings, errors: edited.errors })

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use values::address::ResourceInstance;
 
 /// The name of the newest state.
-const LATEST: &str = "latest";
+pub(super) const LATEST: &str = "latest";
 
 /// All entries of an estate's history, oldest first.
 pub struct HistoryLog {

@@ -4,7 +4,7 @@
 
 use super::content::contents;
 use super::entry::Change;
-use super::log::{HistoryLog, PastState, StoredEntry};
+use super::log::{HistoryLog, LATEST, PastState, StoredEntry};
 use super::{HistoryError, Point, Selection, Subject};
 use crate::estate::snapshot::Part;
 use crate::estate::{Estate, EstateError};
@@ -94,6 +94,11 @@ impl Estate {
     /// If the store fails, or the history has no such state or cannot rebuild it exactly.
     pub async fn past_state(&self, name: &str) -> Result<PastState, HistoryError> {
         let mut log = HistoryLog::decode(self.bodies(Part::History).await?.records)?;
+        if name == LATEST
+            && let Some(last) = self.entry_before_unfinished_edits().await
+        {
+            log.entries.retain(|stored| stored.entry.number <= last);
+        }
         let count = log.position(name)? + 1;
         let mut needed = with_values_after(&log.entries, count);
         // The history must also work if the records cannot be read.
@@ -111,6 +116,13 @@ impl Estate {
         }
         self.fill_from_entries(&mut log, needed).await?;
         log.state_at(name)
+    }
+
+    /// The later entries have half of an edit, so `latest` leaves them out.
+    async fn entry_before_unfinished_edits(&self) -> Option<u64> {
+        let header = self.known_header().await;
+        let header = header.inspect_err(|error| tracing::warn!(%error, "cannot read the header"));
+        header.ok()??.unfinished_edits().into_values().min()
     }
 
     /// Reads the values of some entries. Those that were removed in the meantime count as purged.

@@ -84,6 +84,7 @@ impl Estate {
         if let Some(plan) = reading.header.as_ref().and_then(|header| header.under_way.first()) {
             return Err(HistoryError::UnderWay(plan.clone()));
         }
+        reading.refuse_unfinished_edit()?;
         // Refuse to purge if a record has vanished, because the history may have its only copy.
         self.refuse_vanished(&reading).await?;
         let run = RunId::new(&*self.random);

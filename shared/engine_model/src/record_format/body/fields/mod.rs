@@ -128,8 +128,8 @@ fields! { unreadable_in_estate:
         "a plan that was saved earlier can undo a later commit, so discard such plans";
     COMMANDS: CommandsRecord = "commands", Essential,
         "no run makes up for the commands and actions that are owed, so run them yourself";
-    /// The commands that have begun to move, remove or restore several records, and have not ended.
-    UNFINISHED_EDITS: BTreeSet<String> = "unfinished_edits", Essential,
+    /// By command, the history's last entry before an edit that has not written all its records.
+    UNFINISHED_EDITS: BTreeMap<String, u64> = "unfinished_edits", Essential,
         "a plan can destroy the objects that an interrupted state command has not reached";
     DURATIONS: RecordedDurations = "durations", Optional,
         "the durations of calls are estimated as for a new estate";
