@@ -566,6 +566,9 @@ impl World {
     fn may_have_changed(&self, estate: Estate, since: Time) -> bool {
         let mut estates = reachable(estate, |other| self.history.possible_inputs(other));
         estates.insert(estate);
+        if self.history.may_read_unknown_name(estate, since) {
+            estates.extend(&self.history.layout.present);
+        }
         let mut endings = estates.iter().flat_map(|other| &self.history.lives[other].endings);
         self.history.rearranged >= Some(since)
             || estates.iter().any(|other| self.history.last_revalued(*other) >= Some(since))
