@@ -133,6 +133,13 @@ fn values(objects: &Objects) -> BTreeMap<Address, u32> {
     objects.iter().filter_map(|(address, object)| Some((*address, object.value?))).collect()
 }
 
+/// An estate's objects without the outputs that it reads, which may change before a retry.
+fn own_values(objects: &Objects) -> BTreeMap<Address, u32> {
+    let mut values = values(objects);
+    values.retain(|address, _| !address.is_input());
+    values
+}
+
 impl Life {
     pub(crate) fn best(&self) -> Commit {
         self.matches.iter().map(|(_, commit)| *commit).max().unwrap_or(0)
@@ -273,7 +280,7 @@ impl History {
             && !changes.keys().any(|address| address.is_input());
         let life = &self.lives[&estate];
         if is_own_run && commit > life.best() && commit >= life.first_head {
-            self.life(estate).refused.insert(commit, values(wanted));
+            self.life(estate).refused.insert(commit, own_values(wanted));
         }
         let lifted_by = Some(values(wanted));
         let time = self.tick();
@@ -342,7 +349,8 @@ impl History {
         life.matches.push((now, commit));
         life.inputs = inputs;
         life.tested.extend(proposal.wanted.values().filter_map(|object| object.source));
-        life.refused.retain(|refused, wanted| *refused != commit && *wanted != objects);
+        let own = own_values(&proposal.wanted);
+        life.refused.retain(|refused, wanted| *refused != commit && *wanted != own);
         life.matched = objects;
         life.drifted.clear();
         life.apart = None;

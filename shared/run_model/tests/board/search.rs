@@ -29,13 +29,14 @@ const RARE_SEEDS: [u64; 13] = [
     13_008_061, // A rollback drops the read of a renamed estate.
     13_017_314, // A renamed estate is rolled back twice, the second time less far.
 ];
-const RARE_SEEDS_WITH_RELEASES: [u64; 6] = [
+const RARE_SEEDS_WITH_RELEASES: [u64; 7] = [
     15_018_566, // Without webhooks, a release takes back a part of a later commit.
     16_009_023, // A rollback arrives while a release is being applied.
     18_002_679, // A renamed estate changes an output while its reader plans.
     18_014_259, // An estate is rolled back to a forgotten commit, and then less far.
     22_019_215, // The outputs of a destroy that undid a push come back through a cycle.
     24_016_490, // An output changes before the reader of a renamed estate has succeeded.
+    25_013_705, // An output changes before a destroyed reader retries a declined commit.
 ];
 const STEPS: usize = 130;
 

@@ -24,7 +24,12 @@ impl Oracle {
         }
         let brought = git.edits(run.estate, applied, run.commit);
         let undone = git.edits(run.estate, run.commit, applied);
-        for commit in brought.iter().chain(&undone) {
+        // No plan reads a file that the estate has used only in between. The commit that has moved
+        // its content elsewhere is named instead.
+        let file = |commit: usize| git.layout(commit).locations[run.estate];
+        let is_in_use =
+            |commit: &&usize| [file(applied), file(run.commit)].contains(&file(**commit));
+        for commit in brought.iter().chain(&undone).filter(is_in_use) {
             let is_named = shown.contains(&title(*commit)) || shown.contains(" more");
             assert!(is_named, "the title {shown:?} leaves out commit {commit}: {run:?}");
         }

@@ -97,7 +97,11 @@ impl Oracle {
     pub(super) fn check_related(&self, run: &Run) {
         let git = &self.host.lock().git;
         let knowledge = &self.estates[run.estate].knowledge;
-        let commits = git.added(self.runs[&run.id].fetched_after, run.commit);
+        // A push is planned as a whole, also after a person has submitted a commit inside it.
+        let applied = self.runs[&run.id].fetched_after;
+        let mut moves = self.moves.iter().filter(|step| step.after != applied);
+        let split = moves.find(|step| git.added(step.before, step.after).contains(&applied));
+        let commits = git.added(split.map_or(applied, |step| step.before), run.commit);
         let is_unrelated = self.is_ordinary(run)
             && !self.may_be_held(run.estate)
             && !commits.is_empty()
@@ -131,14 +135,16 @@ impl Oracle {
     pub(super) fn check_involved(&self, run: &Run, person: Person) {
         let hosted = self.host.lock();
         let git = &hosted.git;
-        let is_involved = |estate: usize, base: usize| {
-            let commits = self.related_commits(git, estate, base, run.commit);
+        let is_involved = |estate: usize, base: usize, head: usize| {
+            let commits = self.related_commits(git, estate, base, head);
             commits.into_iter().any(|commit| self.has_part_in(&hosted, person, commit))
         };
-        // The run may have replaced one that the estate upstream has caused.
+        // The run may have replaced one that the estate upstream has caused, or have planned again
+        // with the outputs of a later commit.
+        let upstream = run.commit.max(self.estates[GUARDED].applied);
         let may_be_author = !self.is_ordinary(run)
-            || is_involved(run.estate, self.runs[&run.id].fetched_after)
-            || (git.has_upstream(run.estate) && is_involved(GUARDED, 0));
+            || is_involved(run.estate, self.runs[&run.id].fetched_after, run.commit)
+            || (git.has_upstream(run.estate) && is_involved(GUARDED, 0, upstream));
         assert!(
             may_be_author,
             "{person} is taken for an author because of an unrelated commit: {run:?}"
