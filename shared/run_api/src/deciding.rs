@@ -211,7 +211,7 @@ impl Api<'_> {
         let deployment = &self.deployment;
         let allowed =
             approval::check(states, deployment, &view, &state, principal, occasion(&state)).await?;
-        self.check_shown(&shown, &placement, body.overrides).await?;
+        self.check_shown(request, &shown, &placement, body.overrides).await?;
         let rendering = states.rendering(&estate, &id).await?;
         let on_board = rendering
             .filter(|rendering| rendering.plan.as_ref() == Some(plan))

@@ -1,7 +1,7 @@
 //! Shows open runs as the board has them now, and checks that an approver has seen that.
 
-use crate::Api;
 use crate::error::ApiError;
+use crate::{Api, ApiRequest};
 use run_control::order::{BoardClient, read_board};
 use run_model::approvers::Occasion;
 use run_model::board::{Board, Outcome, View};
@@ -39,34 +39,43 @@ impl Api<'_> {
         if run.kind().applies() { self.board_or_empty().await } else { Ok(Board::default()) }
     }
 
-    /// Refuses an approval once if the board has a warning that was not shown with the plan. A plan
-    /// that goes ahead of another estate also needs an override. `shown` is the stored origin.
+    /// Refuses each approver once if the board has a warning that was not shown with the plan. A
+    /// plan that goes ahead of another estate also needs an override. `shown` is the stored origin.
     pub(crate) async fn check_shown(
         &self,
+        request: &ApiRequest,
         shown: &Origin,
         placement: &Placement,
         overrides: bool,
     ) -> Result<(), ApiError> {
+        let principal = request.principal.as_ref().ok_or(ApiError::Nobody)?;
         let gaps = placement.promotion.as_ref().and_then(Promotion::warning);
         let run = shown.run.to_string();
-        if placement.has_news_for(shown) {
-            let show = |origin: &mut Origin| placement.copy_to(origin);
+        let mut warnings = Vec::new();
+        let undone = placement.rollback.as_ref();
+        warnings.extend(undone.map(|undone| format!("Warning: this plan undoes commit {undone}.")));
+        warnings.extend((!placement.hold.is_empty()).then(|| placement.hold.warning()));
+        warnings.extend(gaps.clone());
+
+        let has_news = placement.has_news_for(shown);
+        // A request is repeated if its response is lost, and that may have been the refusal.
+        let has_seen = shown.warned.contains(principal) && !request.is_repeated();
+        if has_news || !(shown.warned.is_empty() || has_seen || warnings.is_empty()) {
             // The state comes first, because later steps update it only if the origin differs.
-            let copy = |state: &mut StoredRun| show(state.request_copy_mut());
+            let copy = |state: &mut StoredRun| placement.copy_to(state.request_copy_mut());
             match self.states.change_run(&shown.estate, &shown.run, copy).await {
                 // Another run can apply the plan of one that has ended.
                 Ok(_) | Err(RunStateError::Ended { .. }) => {}
                 Err(error) => return Err(error.into()),
             }
+            let show = |origin: &mut Origin| {
+                placement.copy_to(origin);
+                if has_news {
+                    origin.warned.clear();
+                }
+                origin.warned.insert(principal.clone());
+            };
             self.states.change_origin(&shown.estate, &shown.run, show).await?;
-            let mut warnings = Vec::new();
-            if let Some(undone) = &placement.rollback
-                && placement.rollback != shown.rollback
-            {
-                warnings.push(format!("Warning: this plan now undoes commit {undone}."));
-            }
-            warnings.extend((!placement.hold.is_empty()).then(|| placement.hold.warning()));
-            warnings.extend(gaps);
             return Err(ApiError::StagesChanged { run, warning: warnings.join("\n") });
         }
         match gaps {

@@ -391,7 +391,7 @@ impl Api<'_> {
                 )
                 .await?;
             }
-            self.check_shown(&origin, &placement, body.overrides).await?;
+            self.check_shown(request, &origin, &placement, body.overrides).await?;
             placement.copy_to(&mut new);
             let estate = estate.clone();
             let run = new.run.clone();

@@ -55,6 +55,9 @@ pub struct Origin {
     /// that its hold has named.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub known_interruptions: BTreeSet<RunId>,
+    /// The approvers who were refused, and so have seen a warning that is newer than the plan.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub warned: BTreeSet<Principal>,
     /// For a retry, the ID of the API request that started it, if that had an idempotency key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request_id: Option<RunId>,
@@ -240,6 +243,7 @@ impl Origin {
             authors: new.authors.clone(),
             retried: None,
             known_interruptions: BTreeSet::new(),
+            warned: BTreeSet::new(),
             request_id: None,
             commit_author: None,
             earlier_commits: EarlierCommits::default(),
@@ -359,6 +363,7 @@ impl Origin {
             admission: Admission::Pending,
             cause: None,
             stopped_by: None,
+            warned: BTreeSet::new(),
             ..self.clone()
         }
     }
@@ -405,7 +410,7 @@ impl Origin {
 
     /// Whether the run has a warning for which it may wait in spite of an approval.
     pub fn has_warning(&self) -> bool {
-        !self.hold.is_empty() || self.needs_override()
+        !self.hold.is_empty() || self.needs_override() || self.rollback.is_some()
     }
 
     /// Checks that an invocation names this origin's source archive.

@@ -194,3 +194,21 @@ fn a_run_that_is_held_after_its_approval_can_be_declined() {
         assert_eq!(team.inputs(GUARDED), [2, 2]);
     });
 }
+
+#[test]
+fn each_approver_is_shown_a_hold_that_is_newer_than_the_plan() {
+    rollouts::scenario(Stages { estates: &[&[OPEN], &[GUARDED]], own_approval: false }, |team| {
+        let before = team.head();
+        team.change("ada", &[GUARDED, OPEN], 3);
+        let run = team.only_waiting();
+        team.submit(PLANNER, OPEN, json!({"commit": sha(before)}));
+        team.work();
+        assert!(team.approve(&team.waiting_of(OPEN), APPROVER));
+        team.work();
+        team.submit_head(OPEN);
+        team.approve_held(OPEN, &["It was rolled back"]);
+        assert!(!team.approve(&run, APPROVER));
+        assert!(!team.approve(&run, MERGER), "a colleague's refusal has shown this person nothing");
+        assert!(team.approve(&run, MERGER));
+    });
+}
