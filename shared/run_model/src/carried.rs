@@ -141,7 +141,15 @@ impl<'a> History<'a> {
 
     /// The applied changes that a run would undo.
     pub fn undone(&self, run: &RunView<'_>) -> ChangeList {
-        let mut moves = self.own_moves(run.undoes.iter());
+        let mut moves = Vec::new();
+        for push in &run.undoes {
+            let own = self.own_moves([push].into_iter());
+            if own.is_empty() && self.view.has_changed(self.name, push.at) {
+                // The estate no longer uses the files that the push has changed.
+                moves.extend(self.moves_of(push).iter().map(|step| (step, Concern::Known)));
+            }
+            moves.extend(own);
+        }
         if let Some(commit) = run.commit.filter(|commit| self.log.since(commit).is_some()) {
             let later = self.log.heads_after(commit);
             moves.retain(|(step, _)| later.contains(&step.after));

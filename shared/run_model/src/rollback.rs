@@ -1,6 +1,7 @@
 //! Says what a rollback to an earlier commit would undo in an estate.
 
 use crate::board::{Board, RunView, Tick};
+use crate::branch_log::BranchLog;
 use crate::carried::{History, pushes};
 use crate::estate_record::EstateRecord;
 use crate::reference::EstateReference;
@@ -29,6 +30,7 @@ pub enum LeftOut {
 /// in between may have been rejected in some of them.
 pub fn earlier_commit<'r>(
     board: &Board,
+    log: &BranchLog,
     records: &'r BTreeMap<EstateReference, EstateRecord>,
     commit: &str,
 ) -> Option<&'r str> {
@@ -40,7 +42,7 @@ pub fn earlier_commit<'r>(
         let mut had = BTreeSet::new();
         for applied in &record.applied {
             if let Some(push) = board.push_of(estate, &applied.commit).filter(|push| *push < own) {
-                if !board.has_removed(estate, push) {
+                if !log.has_removed(&applied.commit) {
                     candidates.insert(push, applied.commit.as_str());
                 }
                 had.insert(board.last_concern(estate, push));

@@ -105,7 +105,7 @@ impl ShownEstate {
                 standing.applied_title.clone_from(&applied.title);
             } else if is_undone(board, name, commit) {
                 standing.rolled_back_commits.push(commit.to_owned());
-            } else {
+            } else if !history.log.has_removed(commit) {
                 shown.earlier_commits.push(applied.clone());
             }
         }

@@ -19,6 +19,7 @@ use run_model::plain_status::{PlainStatus, StatusLabel};
 use run_model::reference::EstateReference;
 use run_model::rollback::earlier_commit;
 use run_model::status::Status;
+use run_store::history::branch::Branch;
 use run_store::summary::RunSummary;
 use run_store::tally::Phase;
 use views::page::{Link, RolloutEstate, RolloutOffer, RolloutPage, RunActivity, RunPhase};
@@ -177,7 +178,10 @@ impl Api<'_> {
         let (Some(commit), true) = (&rollout.commit, can_be_undone) else { return Ok(None) };
         let board = &rollout.board;
         let records = self.states.estate_records(&estates, usize::MAX).await?;
-        let to = earlier_commit(board, &records, &commit.sha);
+        let Some(log) = self.states.branch_log(&Branch::from_commit(commit)).await? else {
+            return Ok(None);
+        };
+        let to = earlier_commit(board, &log, &records, &commit.sha);
         Ok(to.map(|to| Link::rollback("Roll back…", to, &rollout.name)))
     }
 

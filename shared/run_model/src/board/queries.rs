@@ -61,13 +61,6 @@ impl Board {
         pushes.iter().rfind(|push| push.commit == commit).map(|push| push.at)
     }
 
-    /// Whether a force push has removed a push from an estate's branch.
-    pub fn has_removed(&self, name: &EstateReference, push: Tick) -> bool {
-        let Some(index) = self.estates.get_index_of(name) else { return false };
-        let mut later = self.pushes(index).iter().rev().take_while(|later| later.at > push);
-        later.any(|later| later.kept.is_some_and(|kept| kept < push))
-    }
-
     /// The last push up to `until` that may concern an estate.
     pub fn last_concern(&self, name: &EstateReference, until: Tick) -> Tick {
         let index = self.estates.get_index_of(name);
@@ -189,6 +182,17 @@ impl<'b> View<'b> {
     /// Whether a push may concern an estate's own files, and not only the outputs that it reads.
     pub fn concerns(&self, name: &EstateReference, push: Tick) -> bool {
         push != Tick::default() && self.board.last_concern(name, push) == push
+    }
+
+    /// Whether a push is known to have changed an estate's files.
+    pub fn has_changed(&self, name: &EstateReference, push: Tick) -> bool {
+        let Some(index) = self.board.estates.get_index_of(name) else { return false };
+        let pushes = self.board.pushes(index);
+        // The head at which it has joined stands for all earlier pushes, whatever it changes.
+        push != self.board.estates[index].joined
+            && pushes
+                .binary_search_by_key(&push, |push| push.at)
+                .is_ok_and(|position| pushes[position].known.contains(index))
     }
 
     /// The setbacks that hold an open run, or without one a run of the estate's head.
