@@ -217,17 +217,18 @@ impl History {
         reachable(reader, |estate| self.possible_inputs(estate)).contains(&upstream)
     }
 
-    /// Whether an estate reads a renamed one, and has not succeeded between the last change of the
-    /// settings and `until`. Only such a run shows which estate has taken the old name's place.
+    /// Whether an estate reads a renamed one, and has not succeeded between the renaming and
+    /// `until`. Only such a run shows which estate has taken the old name's place.
     pub(crate) fn may_read_unknown_name(&self, estate: Estate, until: Time) -> bool {
-        let is_renamed = |input: &Estate| self.layout.renamings.contains_key(input);
-        let mut endings = self.lives[&estate].endings.iter();
-        self.possible_inputs(estate).iter().any(is_renamed)
-            && !endings.any(|(time, kind, outcome)| {
+        let mut renamed = self.possible_inputs(estate);
+        renamed.retain(|input| self.layout.renamings.contains_key(input));
+        renamed.iter().any(|input| {
+            let since = self.lives[input].last_joined;
+            !self.lives[&estate].endings.iter().any(|(time, kind, outcome)| {
                 (*kind, *outcome) == (Kind::Full, Outcome::Succeeded)
-                    && Some(*time) > self.rearranged
-                    && *time < until
+                    && (since..until).contains(time)
             })
+        })
     }
 
     pub(crate) fn may_be_in_cycle(&self, estate: Estate) -> bool {

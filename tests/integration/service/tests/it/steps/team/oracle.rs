@@ -76,6 +76,8 @@ struct RunHistory {
     head_at_start: usize,
     /// Whether its commit is known.
     has_begun: bool,
+    /// When it became known as a rollback.
+    rollback_requested: Option<Moment>,
     /// When it was last allowed to plan.
     admitted: Moment,
     /// When its last plan was first checked for holds.
@@ -230,7 +232,9 @@ impl Oracle {
             self.examined.insert(run.commit);
         }
         if run.is_requested && run.is_full {
+            let before = self.now;
             self.requested(run.estate, run.commit);
+            self.history(&run.id).rollback_requested = (self.now > before).then_some(self.now);
         }
     }
 

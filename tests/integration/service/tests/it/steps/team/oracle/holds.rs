@@ -169,9 +169,11 @@ impl Oracle {
                 || decision.heads.contains(&git.tree(run.commit)[run.estate])
         });
         // The request that replaces a rollback does not also end its hold.
-        holds
-            .lacked_rollback
-            .take_if(|since| has_changes || (run.is_requested && history.started > *since));
+        holds.lacked_rollback.take_if(|since| {
+            has_changes
+                || history.rollback_requested == Some(*since)
+                || (run.is_requested && history.started > *since)
+        });
         if run.commit == git.head && holds.lacked_rollback.is_none() {
             holds.head_settled = history.started;
         }

@@ -1,5 +1,6 @@
 //! A run that asks for an approval is named by the changes that its plan applies or undoes.
 
+use super::super::files::InputLocation;
 use super::super::host::title;
 use super::{Oracle, Run};
 
@@ -24,12 +25,13 @@ impl Oracle {
         }
         let brought = git.edits(run.estate, applied, run.commit);
         let undone = git.edits(run.estate, run.commit, applied);
-        // No plan reads a file that the estate has used only in between. The commit that has moved
-        // its content elsewhere is named instead.
+        // No plan reads a file outside the root module that the estate has used only in between.
+        // The commit that has moved its content elsewhere is named instead.
         let file = |commit: usize| git.layout(commit).locations[run.estate];
-        let is_in_use =
-            |commit: &&usize| [file(applied), file(run.commit)].contains(&file(**commit));
-        for commit in brought.iter().chain(&undone).filter(is_in_use) {
+        let known =
+            [file(applied), file(run.commit), InputLocation::MainFile, InputLocation::SecondFile];
+        for commit in brought.iter().filter(|commit| known.contains(&file(**commit))).chain(&undone)
+        {
             let is_named = shown.contains(&title(*commit)) || shown.contains(" more");
             assert!(is_named, "the title {shown:?} leaves out commit {commit}: {run:?}");
         }
