@@ -265,9 +265,14 @@ impl<'b> View<'b> {
         commit: &str,
     ) -> Option<BTreeMap<&'b EstateReference, Progress>> {
         // A force push can make a commit the head a second time.
-        let mut pushes = Vec::from_iter(&self.board.branches.get(branch)?.pushes);
-        pushes.retain(|push| push.commit == commit);
+        let all = &self.board.branches.get(branch)?.pushes;
+        let pushes = Vec::from_iter(all.iter().filter(|push| push.commit == commit));
         let last = pushes.last()?;
+        let mut later = all.iter().filter(|push| push.at > last.at);
+        if later.any(|push| push.kept.is_some_and(|kept| kept < last.at)) {
+            // No estate lacks a push that was removed, even if the branch has its commit again.
+            return None;
+        }
         let ticks: Vec<Tick> = pushes.iter().map(|push| push.at).collect();
         let lacking = self.rules.waits.lacking(&ticks);
         if last.before.is_none() && last.known.is_empty() && lacking.is_empty() {

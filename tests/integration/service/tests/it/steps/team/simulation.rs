@@ -20,7 +20,7 @@ use std::sync::Mutex;
 
 const GATE: Range<u64> = 0..2;
 /// Seeds in which a force push removes an applied commit, or one that was never applied.
-const FORCE_PUSHES: [u64; 8] = [8, 48, 58, 189, 930_003, 930_220, 940_012, 2_201_624];
+const FORCE_PUSHES: [u64; 9] = [8, 48, 58, 189, 930_003, 930_220, 940_012, 2_201_624, 2_204_135];
 /// Seeds in which a rollback that waits, or that has nothing to do, keeps an estate from its head.
 const PINS: [u64; 2] = [3, 9];
 /// Seeds in which a plan holds a later stage, a superseded commit turns out to be unrelated, a
