@@ -29,6 +29,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use unrelated::Knowledge;
 
+/// In a longer stretch of commits, the deployment tells only the newest apart.
+const MAX_DISTINCT_COMMITS: usize = 50;
+
 #[derive(Clone, Debug)]
 pub(super) struct Run {
     pub(super) id: String,
@@ -472,7 +475,7 @@ impl Oracle {
             && (!self.setup.requires_approval(run.estate) || is_reviewed);
         assert!(is_approved || is_waived, "a run is applied without a valid approval: {run:?}");
         if is_reviewed && !is_approved {
-            let merge = self.last_merge(&self.host.lock(), run);
+            let merge = self.reviewed_merge(&self.host.lock(), run);
             self.used_reviews.insert(merge);
             self.count("applies by review");
         }

@@ -3,7 +3,7 @@
 use super::super::git::{ESTATES, Person};
 use super::super::host::{Command, Hosted};
 use super::super::{APPROVER, MERGER, PLANNER};
-use super::{Oracle, Push, Run};
+use super::{MAX_DISTINCT_COMMITS, Oracle, Push, Run};
 use serde_json::Value;
 use std::collections::BTreeSet;
 
@@ -114,7 +114,9 @@ impl Oracle {
         }
         let applied = self.estates[run.estate].applied;
         let is_older = !self.host.lock().git.history(run.commit).contains(&applied);
-        let may_be_author = run.has_cause || (run.is_requested && is_older);
+        // The pull requests of the older commits are not known, so their pushers count.
+        let is_long = self.host.lock().git.added(applied, run.commit).len() > MAX_DISTINCT_COMMITS;
+        let may_be_author = run.has_cause || (run.is_requested && is_older) || is_long;
         let is_innocent = person == APPROVER || (person == MERGER && !may_be_author);
         assert!(!is_innocent, "{person} is taken for an author: {run:?}");
         self.check_involved(run, person);

@@ -170,7 +170,7 @@ impl Oracle {
         });
         // The request that replaces a rollback does not also end its hold.
         holds.lacked_rollback.take_if(|since| {
-            has_changes
+            (has_changes && history.admitted.max(history.approved) > *since)
                 || history.rollback_requested == Some(*since)
                 || (run.is_requested && history.started > *since)
         });

@@ -22,11 +22,18 @@ impl Oracle {
         request.map_or(edit, |request| request.merge.unwrap().commit)
     }
 
-    /// Whether the estate was last changed by a reviewed merge, and each changed resource is as
-    /// someone other than its authors has reviewed it.
+    /// The merge whose review may approve a run. After a direct push that the estate still lacks,
+    /// that is the run's own, whose comment has shown the pushed change too.
+    pub(super) fn reviewed_merge(&self, hosted: &Hosted, run: &Run) -> usize {
+        let merge = self.last_merge(hosted, run);
+        if hosted.git.commits[merge].pull_request.is_some() { merge } else { run.commit }
+    }
+
+    /// Whether that merge was reviewed, and each changed resource is as someone other than its
+    /// authors has reviewed it.
     pub(super) fn is_reviewed(&self, run: &Run) -> bool {
         let hosted = self.host.lock();
-        !self.valid_reviews(&hosted, self.last_merge(&hosted, run)).is_empty()
+        !self.valid_reviews(&hosted, self.reviewed_merge(&hosted, run)).is_empty()
             && (0..2).all(|resource| self.is_unchanged_or_reviewed(&hosted, run, resource))
     }
 

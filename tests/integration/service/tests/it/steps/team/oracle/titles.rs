@@ -2,10 +2,7 @@
 
 use super::super::files::InputLocation;
 use super::super::host::title;
-use super::{Oracle, Run};
-
-/// In a longer stretch of commits, the deployment tells only the newest apart.
-const MAX_DISTINCT_COMMITS: usize = 50;
+use super::{MAX_DISTINCT_COMMITS, Oracle, Run};
 
 impl Oracle {
     pub(in super::super) fn check_title(&mut self, run: &Run, shown: &str) {

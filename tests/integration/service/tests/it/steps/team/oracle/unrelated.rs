@@ -3,13 +3,10 @@
 use super::super::git::{GUARDED, Git, Person};
 use super::super::host::Hosted;
 use super::earlier::Problem;
-use super::{Oracle, Run};
+use super::{MAX_DISTINCT_COMMITS, Oracle, Run};
 use run_model::codes::{SUPERSEDED, UNAVAILABLE};
 use run_model::reference::Outcome;
 use std::collections::BTreeSet;
-
-/// In a longer stretch of commits, the deployment tells only the newest apart.
-const MAX_DISTINCT_COMMITS: usize = 50;
 
 /// What the deployment is sure to know about an estate, because runs have reported it.
 #[derive(Default)]
