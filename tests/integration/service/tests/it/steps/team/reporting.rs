@@ -1,5 +1,7 @@
 //! The titles of runs, the statuses of commits and the holds that people are shown.
 
+use super::browsing::page_text;
+use super::files::InputLocation;
 use super::git::{BROKEN, Commit, GUARDED, OPEN, REVIEWED, sha};
 use super::host::title;
 use super::people::Method;
@@ -90,6 +92,28 @@ fn a_rollback_is_named_by_what_it_undoes() {
         let undone = format!("({}; {})", title(second), title(first));
         let headline = team.headline(&team.only_waiting(), OPEN);
         assert!(headline.starts_with("Rollback") && headline.contains(&undone), "{headline}");
+    });
+}
+
+#[test]
+fn a_rollback_lists_a_change_of_a_file_that_the_estate_no_longer_uses() {
+    scenario(Stages::default(), |team| {
+        let move_input = |team: &mut Team, location| {
+            let head = team.head();
+            let mut layout = team.host.lock().git.layout(head);
+            layout.locations[OPEN] = location;
+            let commit = Commit::new(head, team.tree(), "ada");
+            let commit = team.commit(Commit { layout: Some(layout), ..commit });
+            let push = team.move_branch("ada", commit);
+            team.handle(push);
+            commit
+        };
+        let good = move_input(team, InputLocation::DataFile(1));
+        team.push_own("bob", team.with(OPEN, 1, 3));
+        let edit = team.head();
+        move_input(team, InputLocation::DataFile(2));
+        let offer = team.page(PLANNER, &format!("/rollbacks/{}", sha(good)));
+        assert!(offer.contains(&title(edit)), "{}", page_text(&offer));
     });
 }
 
