@@ -156,6 +156,18 @@ fn half_of_a_restore_is_never_planned_from() {
     kill_edit_at_each_point(&[&counted("a"), &moved], command, &counted("a"));
 }
 
+/// Runs a command whose writes to one record the store denies, once that is claimed.
+fn cut_short(server: &BucketServer, scene: &Scene, command: &str, key: &'static str) {
+    let is_claimed = AtomicBool::new(false);
+    server.intercept(move |request| {
+        let is_chosen = request.is_write() && request.key.contains(key);
+        let is_denied = is_chosen && is_claimed.swap(true, Ordering::Relaxed);
+        is_denied.then(|| Answer::s3_error(403, "AccessDenied", "Access Denied"))
+    });
+    assert_eq!(scene.run(&Vec::from_iter(command.split(' '))).code, 1);
+    server.pass_all();
+}
+
 /// An estate whose move from `a` to `b` the store has cut short, and its state from before.
 fn half_moved(server: &BucketServer) -> (Scene, String) {
     let scene = scene(server);
@@ -163,14 +175,7 @@ fn half_moved(server: &BucketServer) -> (Scene, String) {
     scene.write("plumb.toml", &[&scene.read("plumb.toml"), &mirror[..]].concat());
     scene.succeed(&["apply", "-auto-approve"]);
     let backup = scene.succeed(&["state", "pull"]).stdout;
-    let is_claimed = AtomicBool::new(false);
-    server.intercept(move |request| {
-        let is_last = request.is_write() && request.key.contains("data.b_5b2");
-        let is_denied = is_last && is_claimed.swap(true, Ordering::Relaxed);
-        is_denied.then(|| Answer::s3_error(403, "AccessDenied", "Access Denied"))
-    });
-    assert_eq!(scene.run(&["state", "mv", "terraform_data.a", "terraform_data.b"]).code, 1);
-    server.pass_all();
+    cut_short(server, &scene, "state mv terraform_data.a terraform_data.b", "data.b_5b2");
     (scene, backup)
 }
 
@@ -199,5 +204,16 @@ fn the_latest_state_the_mirror_and_the_backup_are_those_from_before_an_unfinishe
     assert!(flat(&scene.succeed(&["state", "pull"]).stderr).contains(MOVE));
     let restored = scene.succeed(&["state", "restore", "-to=latest", "-auto-approve"]).stdout;
     assert!(restored.contains(MOVE) && !restored.contains("To undo"), "{restored}");
+    assert_eq!(scene.run(&["plan", "-detailed-exitcode"]).code, 0);
+}
+
+#[test]
+fn an_unfinished_undo_returns_to_the_same_state_after_the_move_has_finished() {
+    let server = BucketServer::start();
+    let (scene, _) = half_moved(&server);
+    let undo = "state restore -to=latest -auto-approve";
+    cut_short(&server, &scene, undo, "data.a_5b0");
+    scene.succeed(&["state", "mv", "terraform_data.a", "terraform_data.b"]);
+    scene.succeed(&Vec::from_iter(undo.split(' ')));
     assert_eq!(scene.run(&["plan", "-detailed-exitcode"]).code, 0);
 }

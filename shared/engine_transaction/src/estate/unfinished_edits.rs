@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 impl EstateHeader {
     /// The commands that have begun to edit several records, and have not ended. Each has the
-    /// number of the history's entry that it started from.
+    /// number of the history's last entry before any of them.
     pub fn unfinished_edits(&self) -> BTreeMap<String, u64> {
         UNFINISHED_EDITS.read(&self.unknown).unwrap_or_default()
     }
@@ -37,11 +37,13 @@ impl EstateReading {
 }
 
 impl Estate {
-    /// Lists a command as unfinished, unless it is listed already.
+    /// Lists a command as unfinished.
     pub(crate) async fn begin_edit(&self, command: &str, entry: u64) -> Result<(), EstateError> {
         let begin = |header: &mut EstateHeader| {
             let mut edits = header.unfinished_edits();
-            edits.entry(command.to_owned()).or_insert(entry);
+            // If another edit is unfinished, the later entries have half of it.
+            let entry = edits.values().copied().min().unwrap_or(entry);
+            edits.insert(command.to_owned(), entry);
             UNFINISHED_EDITS.write(&mut header.unknown, Some(&edits));
         };
         self.change_header(self.known_header().await?, begin).await.map(drop)
