@@ -59,7 +59,7 @@ impl Api<'_> {
 
         let has_news = placement.has_news_for(shown);
         // A request is repeated if its response is lost, and that may have been the refusal.
-        let has_seen = shown.warned.contains(principal) && !request.is_repeated();
+        let has_seen = shown.warned.contains_key(principal) && !request.is_repeated();
         if has_news || !(shown.warned.is_empty() || has_seen || warnings.is_empty()) {
             // The state comes first, because later steps update it only if the origin differs.
             let copy = |state: &mut StoredRun| placement.copy_to(state.request_copy_mut());
@@ -68,12 +68,13 @@ impl Api<'_> {
                 Ok(_) | Err(RunStateError::Ended { .. }) => {}
                 Err(error) => return Err(error.into()),
             }
+            let now = self.states.clock().seconds();
             let show = |origin: &mut Origin| {
                 placement.copy_to(origin);
                 if has_news {
                     origin.warned.clear();
                 }
-                origin.warned.insert(principal.clone());
+                origin.warned.entry(principal.clone()).or_insert(now);
             };
             self.states.change_origin(&shown.estate, &shown.run, show).await?;
             return Err(ApiError::StagesChanged { run, warning: warnings.join("\n") });

@@ -31,4 +31,8 @@ impl ApiRequest {
             .and_then(|header| header.parse::<u32>().ok())
             .is_some_and(|attempt| attempt > 1)
     }
+
+    pub(crate) fn mark_as_repeated(&mut self) {
+        self.headers.insert(ATTEMPT_HEADER.to_owned(), "2".to_owned());
+    }
 }

@@ -55,9 +55,9 @@ pub struct Origin {
     /// that its hold has named.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub known_interruptions: BTreeSet<RunId>,
-    /// The approvers who were refused, and so have seen a warning that is newer than the plan.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub warned: BTreeSet<Principal>,
+    /// When each approver was refused, and so shown a warning that is newer than the plan.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub warned: BTreeMap<Principal, i64>,
     /// For a retry, the ID of the API request that started it, if that had an idempotency key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request_id: Option<RunId>,
@@ -243,7 +243,7 @@ impl Origin {
             authors: new.authors.clone(),
             retried: None,
             known_interruptions: BTreeSet::new(),
-            warned: BTreeSet::new(),
+            warned: BTreeMap::new(),
             request_id: None,
             commit_author: None,
             earlier_commits: EarlierCommits::default(),
@@ -363,7 +363,7 @@ impl Origin {
             admission: Admission::Pending,
             cause: None,
             stopped_by: None,
-            warned: BTreeSet::new(),
+            warned: BTreeMap::new(),
             ..self.clone()
         }
     }

@@ -218,7 +218,12 @@ impl Api<'_> {
             plan_digest: plan.plan_digest.clone(),
             overrides: false,
         };
-        let request = ApiRequest { principal: Some(approver), ..ApiRequest::default() };
+        let warned = state.request.warned.get(&approver).copied();
+        let mut request = ApiRequest { principal: Some(approver), ..ApiRequest::default() };
+        // A comment from before its author's refusal is no response to the warning.
+        if comment.written <= warned {
+            request.mark_as_repeated();
+        }
         self.decide(batch, &request, plan.run.as_str(), &body, Decision::Approved).await?;
         Ok(Outcome::Approved)
     }

@@ -1,8 +1,9 @@
 //! A hold by an earlier estate lasts as long as its cause, whatever else changes.
 
-use super::git::{GUARDED, OPEN, REVIEWED, sha};
+use super::git::{Commit, GUARDED, OPEN, REVIEWED, sha};
 use super::holds::{self, with_reader};
 use super::ordering::{DECLINED, DECLINED_UPSTREAM, FAILED, ROLLED_BACK, SUPERSEDED};
+use super::people::Method;
 use super::rollouts::{self, TWO_STAGES};
 use super::{APPROVER, MERGER, PLANNER, Stages};
 use serde_json::json;
@@ -210,5 +211,29 @@ fn each_approver_is_shown_a_hold_that_is_newer_than_the_plan() {
         assert!(!team.approve(&run, APPROVER));
         assert!(!team.approve(&run, MERGER), "a colleague's refusal has shown this person nothing");
         assert!(team.approve(&run, MERGER));
+    });
+}
+
+#[test]
+fn a_comment_that_is_delivered_again_has_not_seen_the_hold_that_refused_it() {
+    rollouts::scenario(Stages { estates: &[&[OPEN], &[GUARDED]], own_approval: false }, |team| {
+        let before = team.head();
+        let commit = Commit::new(before, team.changing(&[GUARDED, OPEN], 3), "ada");
+        let (number, _) = team.open("ada", commit);
+        let merge = team.merge(&[number], MERGER, Method::Squash, 0);
+        team.handle(merge);
+        team.submit(PLANNER, OPEN, json!({"commit": sha(before)}));
+        team.work();
+        assert!(team.approve(&team.waiting_of(OPEN), APPROVER));
+        team.work();
+        team.submit_head(OPEN);
+        team.approve_held(OPEN, &["It was rolled back"]);
+        let comment = team.comment(number, APPROVER, "plumb approve");
+        team.handle(comment);
+        team.handle(comment);
+        assert_eq!(team.inputs(GUARDED), [2, 2]);
+        let comment = team.comment(number, APPROVER, "plumb approve");
+        team.handle(comment);
+        assert_eq!(team.inputs(GUARDED), [3, 2]);
     });
 }
