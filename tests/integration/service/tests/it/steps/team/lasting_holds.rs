@@ -5,7 +5,7 @@ use super::holds::{self, with_reader};
 use super::ordering::{DECLINED, DECLINED_UPSTREAM, FAILED, ROLLED_BACK, SUPERSEDED};
 use super::people::Method;
 use super::rollouts::{self, TWO_STAGES};
-use super::{APPROVER, MERGER, PLANNER, Stages};
+use super::{APPROVER, MERGER, PLANNER, Stages, Team};
 use serde_json::json;
 
 #[test]
@@ -196,18 +196,23 @@ fn a_run_that_is_held_after_its_approval_can_be_declined() {
     });
 }
 
+/// Gives the waiting run of the stage after `open` a hold that is newer than its plan.
+fn roll_back_and_restore(team: &mut Team, before: usize) {
+    team.submit(PLANNER, OPEN, json!({"commit": sha(before)}));
+    team.work();
+    assert!(team.approve(&team.waiting_of(OPEN), APPROVER));
+    team.work();
+    team.submit_head(OPEN);
+    team.approve_held(OPEN, &["It was rolled back"]);
+}
+
 #[test]
 fn each_approver_is_shown_a_hold_that_is_newer_than_the_plan() {
     rollouts::scenario(Stages { estates: &[&[OPEN], &[GUARDED]], own_approval: false }, |team| {
         let before = team.head();
         team.change("ada", &[GUARDED, OPEN], 3);
         let run = team.only_waiting();
-        team.submit(PLANNER, OPEN, json!({"commit": sha(before)}));
-        team.work();
-        assert!(team.approve(&team.waiting_of(OPEN), APPROVER));
-        team.work();
-        team.submit_head(OPEN);
-        team.approve_held(OPEN, &["It was rolled back"]);
+        roll_back_and_restore(team, before);
         assert!(!team.approve(&run, APPROVER));
         assert!(!team.approve(&run, MERGER), "a colleague's refusal has shown this person nothing");
         assert!(team.approve(&run, MERGER));
@@ -222,12 +227,7 @@ fn a_comment_that_is_delivered_again_has_not_seen_the_hold_that_refused_it() {
         let (number, _) = team.open("ada", commit);
         let merge = team.merge(&[number], MERGER, Method::Squash, 0);
         team.handle(merge);
-        team.submit(PLANNER, OPEN, json!({"commit": sha(before)}));
-        team.work();
-        assert!(team.approve(&team.waiting_of(OPEN), APPROVER));
-        team.work();
-        team.submit_head(OPEN);
-        team.approve_held(OPEN, &["It was rolled back"]);
+        roll_back_and_restore(team, before);
         let comment = team.comment(number, APPROVER, "plumb approve");
         team.handle(comment);
         team.handle(comment);
