@@ -130,7 +130,7 @@ def measure(scene, size):
     quiet = scene.count(lambda: scene.tick(f"{day}T03:00:00Z"))
     counts["Push, applied"] += after_push - quiet
     counts["Drift check"] = scene.count(lambda: scene.tick(f"{day}T06:00:00Z")) - quiet
-    return {"Five-minute check": quiet, **counts}
+    return {"Branch check": quiet, **counts}
 
 
 def tables(measured):
@@ -138,12 +138,12 @@ def tables(measured):
               for event in measured[SIZES[0]] for size in SIZES]
     months = []
     for size, counts in measured.items():
-        checks = CHECKS_A_MONTH * price(counts["Five-minute check"])
+        checks = CHECKS_A_MONTH * price(counts["Branch check"])
         runs = [size * times * price(counts[event]) for event, times in A_MONTH.items()]
         months.append([size, *(f"${it:.2f}" for it in (FIXED, checks)), f"**${FIXED + checks:.2f}**", *(f"${it:.2f}" for it in runs),
                        f"**${FIXED + checks + sum(runs):.2f}**"])
     return {"events": table(["Event", "Estates", *PRICES, "Cost"], events),
-            "month": table(["Estates", "Fixed", "Five-minute checks", "Idle", "Pushes", "Pull requests", "Drift checks", "Total"], months)}
+            "month": table(["Estates", "Fixed", "Branch checks", "Idle", "Pushes", "Pull requests", "Drift checks", "Total"], months)}
 
 
 def run(programs, folder):

@@ -193,7 +193,7 @@ webhook = {{ url = "http://127.0.0.1:{self.github.port}/told", secret = "notific
         return named[1] if named else "main" if len(self.estates) == 1 else estate
 
     def create_branches(self):
-        """The five-minute check fails while an estate's branch does not exist."""
+        """The branch check fails while an estate's branch does not exist."""
         branches = {self.branch(estate) for estate, settings in self.estates.items() if settings is not None}
         for branch in branches - self.github.branches.keys():
             self.pushes[branch] = {self.github.commit({"README.md": branch}, branch): "0" * 40}

@@ -57,7 +57,7 @@ def story(scene, programs, release):
     shown = scene.look(ESTATE, waiting["run"])
     assert shown["plan_digest"] == waiting["plan_digest"] and "test_thing.two" in shown["text"], shown
     if "BeginJob" not in released["States"]:
-        # The conversion to the board replaces a waiting run. The five-minute check starts the new one.
+        # The conversion to the board replaces a waiting run. The branch check starts the new one.
         cloud.invoke("Report", {"reconcile": {"id": "1" * 32}, "machine": cloud.machine})
         scene.wait(ESTATE, waiting["run"], "superseded")
         waiting = planned_again(scene, ESTATE, first["run"], waiting["run"])

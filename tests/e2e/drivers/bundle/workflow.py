@@ -79,7 +79,7 @@ def cancelled_before_its_wait(scene, estate):
 
 
 def expired(scene, estate):
-    """The five-minute check ends a run whose plan has not been approved in time."""
+    """The branch check ends a run whose plan has not been approved in time."""
     scene.create_branches()
     with isolation.settings(scene.cloud, lambda text: re.sub(r"(?m)^\[plans\]\n(.+\n)*", "", text) + '\n[plans]\nexpiry = "1s"\n'):
         run, _ = scene.pushed(estate, ONE % 1)
@@ -221,7 +221,7 @@ def assert_permitted():
 
 
 def stop_scheduled_checks(cloud):
-    """Cases start the five-minute check themselves. At other moments, it would act on their unpushed commits and temporary settings."""
+    """Cases start the branch check themselves. At other moments, it would act on their unpushed commits and temporary settings."""
     known = client("scheduler").get_schedule(Name=cloud.resources["EstateSchedules"])
     kept = {key: known[key] for key in ("Name", "ScheduleExpression", "FlexibleTimeWindow", "Target")}
     client("scheduler").update_schedule(**kept, State="DISABLED")

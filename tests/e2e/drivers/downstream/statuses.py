@@ -61,7 +61,7 @@ def losing_runs(team: Team, estate: str) -> Iterator[None]:
 
 
 def restart(team: Team) -> None:
-    """A server that starts finishes interrupted requests, and runs the five-minute check."""
+    """A server that starts finishes interrupted requests, and runs the branch check."""
     team.__exit__()
     team.__enter__()
 
@@ -318,7 +318,7 @@ def hotfix_after_a_plan(plumb: str) -> None:
 
 
 def let_expire(team: Team) -> dict:
-    """Only the five-minute check expires plans."""
+    """Only the branch check expires plans."""
     run = newest(team, "app", WAITING)
     next_second(team)
     next_second(team)
