@@ -17,37 +17,67 @@ use views::run_report::{Message, StepReport};
 /// The most reasons that a run lists.
 const LISTED: usize = 20;
 
-/// Approves the plan and returns true if the run is an automatic revert of drift that is safe to
-/// apply without a person. For a revert that is not safe, it adds the reasons to the run's output.
-pub(super) async fn approves(
-    step: &mut Step<'_>,
-    deployment: &Deployment,
-    plan: &SavedPlan,
-    masks: &Masks,
-    reference: &PlanReference,
-) -> Result<bool, StepError> {
-    let estate = step.run.estate.clone();
-    let run = step.run.run.clone();
-    // A retry of the step keeps the decision of the first attempt.
-    let digest = &reference.plan_digest;
-    if let Some(first) = approval::find_for(&step.states, &estate, &run, digest).await? {
-        return Ok(first.decision == Decision::Approved);
-    }
-    let mut findings = classify(&SavedPlan { plan: masks.applied_to(&plan.plan), ..plan.clone() });
-    findings.retain(|finding| finding.kind == FindingKind::Changed);
-    let mut reasons = objections(plan);
-    reasons.extend(exceptions(step, deployment, &run, &findings).await?);
-    if !reasons.is_empty() {
+/// What a revert's plan needs, whatever else holds its run.
+pub(super) enum Revert {
+    /// It only restores recorded values, for these findings.
+    Safe(Vec<Finding>),
+    /// An earlier attempt of this step has approved it.
+    Approved,
+    NeedsPerson,
+}
+
+impl Revert {
+    /// Examines a plan, and adds any reasons why it needs a person to the run's output.
+    pub(super) async fn examine(
+        step: &mut Step<'_>,
+        deployment: &Deployment,
+        plan: &SavedPlan,
+        masks: &Masks,
+        reference: &PlanReference,
+    ) -> Result<Revert, StepError> {
+        let run = step.run.run.clone();
+        // A retry of the step keeps the decision of the first attempt.
+        let digest = &reference.plan_digest;
+        if let Some(first) =
+            approval::find_for(&step.states, &step.run.estate, &run, digest).await?
+        {
+            let is_approved = first.decision == Decision::Approved;
+            return Ok(if is_approved { Revert::Approved } else { Revert::NeedsPerson });
+        }
+        let mut findings =
+            classify(&SavedPlan { plan: masks.applied_to(&plan.plan), ..plan.clone() });
+        findings.retain(|finding| finding.kind == FindingKind::Changed);
+        let mut reasons = objections(plan);
+        reasons.extend(exceptions(step, deployment, &run, &findings).await?);
+        if reasons.is_empty() {
+            return Ok(Revert::Safe(findings));
+        }
         record_message(step, &refusal(&reasons)).await?;
-        return Ok(false);
+        Ok(Revert::NeedsPerson)
     }
-    step.states.count_revert(&estate, &run, &findings).await?;
-    let text = "Approved automatically, because this plan only restores recorded values.\n";
-    step.store_note(text, None, |_| {}).await?;
-    let approved = Decision::Approved;
-    let by = DriftTrigger::AutoRevert.principal();
-    let approval = approval::record(&step.states, &estate, &run, reference, approved, &by).await?;
-    Ok(approval.plan_digest == reference.plan_digest)
+
+    /// Approves a safe plan without a person, and returns whether the plan is approved.
+    pub(super) async fn approves(
+        self,
+        step: &mut Step<'_>,
+        reference: &PlanReference,
+    ) -> Result<bool, StepError> {
+        let findings = match self {
+            Revert::Safe(findings) => findings,
+            Revert::Approved => return Ok(true),
+            Revert::NeedsPerson => return Ok(false),
+        };
+        let estate = step.run.estate.clone();
+        let run = step.run.run.clone();
+        step.states.count_revert(&estate, &run, &findings).await?;
+        let text = "Approved automatically, because this plan only restores recorded values.\n";
+        step.store_note(text, None, |_| {}).await?;
+        let approved = Decision::Approved;
+        let by = DriftTrigger::AutoRevert.principal();
+        let approval =
+            approval::record(&step.states, &estate, &run, reference, approved, &by).await?;
+        Ok(approval.plan_digest == reference.plan_digest)
+    }
 }
 
 /// The reasons why these drift findings must not be reverted automatically, such as being muted or

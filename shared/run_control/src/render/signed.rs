@@ -1,9 +1,10 @@
 //! Verifies and renders a signed plan, and looks for an approval that it already has.
 
+use super::automatic_revert::Revert;
 use super::early_approval::{self, FinalPlan};
 use super::ownership::Ownership;
 use super::plan_job::PlanJob;
-use super::{automatic_revert, new_path, plan_facts, record, rendering, review};
+use super::{new_path, plan_facts, record, rendering, review};
 use crate::order::describing;
 use crate::origin::hold_by_commands;
 use crate::review::{Contributions, RenderedPlan, early};
@@ -103,7 +104,15 @@ pub(super) async fn render(
         step.states.change_estate_record(&job.id.estate, note).await?;
     }
     facts.has_only_commands = PlannedCommands::from_plan(plan).follow_files;
-    facts.has_objection = !own_hold.is_empty() || has_objection(step.origin()?, plan);
+    let revert = match kind {
+        Kind::Revert => {
+            Some(Box::pin(Revert::examine(step, deployment, plan, &masks, &reference)).await?)
+        }
+        _ => None,
+    };
+    facts.has_objection = !own_hold.is_empty()
+        || has_objection(step.origin()?, plan)
+        || matches!(revert, Some(Revert::NeedsPerson));
     let after = job.after(&facts);
     let view = View::new(&after);
     let Some(open) = view.run(&job.id.estate, &job.id.run) else {
@@ -139,9 +148,8 @@ pub(super) async fn render(
             approvals.push(job.approval(&facts, &after));
             needs_person = false;
         }
-    } else if kind == Kind::Revert {
-        let approving = automatic_revert::approves(step, deployment, plan, &masks, &reference);
-        needs_person = !Box::pin(approving).await?;
+    } else if let Some(revert) = revert {
+        needs_person = !Box::pin(revert.approves(step, &reference)).await?;
         facts.has_objection = needs_person;
     }
     // Only a person who sees the warning can approve a run that is held. A pull request's review

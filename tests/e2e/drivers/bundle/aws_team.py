@@ -208,8 +208,9 @@ class Team:
             self.shell(TERRAFORM, f"-chdir={estate}", "apply", "-auto-approve")
             assert deployed_release(estate) == "v1"
         self.shell("sh", "-c", "git init -q -b main && git remote add origin https://github.com/acme/infra && git add . && git commit -m Start")
-        s3 = client("s3", self.keys[SHARED])
-        for encryption in ({}, {"ServerSideEncryption": "aws:kms"}, {"ServerSideEncryption": "aws:kms", "SSEKMSKeyId": f"{self.key}0"}):
+        s3 = client("s3", self.keys[SHARED], accounts.PROFILES[SHARED].region)
+        other_key = owner(SHARED, "kms").create_key()["KeyMetadata"]["Arn"]
+        for encryption in ({}, {"ServerSideEncryption": "aws:kms"}, {"ServerSideEncryption": "aws:kms", "SSEKMSKeyId": other_key}):
             isolation.assert_denied(s3.put_object, Bucket=STATES, Key="probe", **encryption)
         return "Terraform has applied both estates, and their bucket refuses a write without its key"
 

@@ -33,8 +33,8 @@ SOAK = "PLUMB_TEST_SOAK" in os.environ
 
 
 @functools.cache
-def client(service, keys=ADMINISTRATOR):
-    return boto3.client(service, endpoint_url=ENDPOINT, region_name=REGION,
+def client(service, keys=ADMINISTRATOR, region=REGION):
+    return boto3.client(service, endpoint_url=ENDPOINT, region_name=region,
                         aws_access_key_id=keys[0], aws_secret_access_key=keys[1])
 
 

@@ -7,6 +7,7 @@ use engine_model::plan::changes::Action;
 use engine_model::saved_plan::SavedPlan;
 use run_control::jobs::JobAnswer;
 use run_model::author::Author;
+use run_model::board::News;
 use run_model::reference::{Answer, Mode, Outcome, RunReference};
 use run_model::run::StoredRun;
 use run_model::status::Status;
@@ -228,6 +229,26 @@ async fn a_muted_or_acknowledged_change_does_not_ride_along() {
         };
         let text = estate.refusal(&estate.plan(&revert, &main, drift_both).await).await;
         assert!(text.contains(reason), "{reason}: {text}");
+    }
+}
+
+#[tokio::test]
+async fn a_hold_does_not_hide_what_a_revert_would_also_undo() {
+    let muted = format!("{ENABLED}[[drift.mute]]\naddress = 'terraform_data.base'");
+    let estate = Estate::applied(&muted, REAL).await;
+    let microseconds = u64::try_from(estate.scene.environment.clock.seconds()).unwrap() * 1_000_000;
+    estate.scene.submit(News::Restored { microseconds }).await;
+    estate.started();
+
+    let revert = estate.finds(&[changed("a")]).await.unwrap();
+    let main = branch().replace("\"base\" }", "\"recorded\" }");
+    let drift_both = |plan: &mut SavedPlan| {
+        drifted(plan);
+        add_drift(plan, "base", "recorded");
+    };
+    let text = estate.refusal(&estate.plan(&revert, &main, drift_both).await).await;
+    for reason in ["The board was restored", "terraform_data.base: input, which is muted"] {
+        assert_eq!(text.matches(reason).count(), 1, "{reason}: {text}");
     }
 }
 
