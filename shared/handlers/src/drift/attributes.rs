@@ -1,7 +1,6 @@
 //! Reads the attributes of unmarked values as text.
 
 use engine_model::state::State;
-use std::collections::BTreeSet;
 use values::Value;
 use values::address::{ResourceInstance, ResourceMode};
 
@@ -16,17 +15,6 @@ pub(super) fn text(value: &Value) -> Option<String> {
         None if value.is_null() => None,
         None => values::json::encode(value).ok(),
     }
-}
-
-/// All non-empty strings in a value, at any depth.
-pub(super) fn strings(value: &Value) -> BTreeSet<String> {
-    let mut names = BTreeSet::new();
-    let mut open = vec![value.clone()];
-    while let Some(value) = open.pop() {
-        names.extend(value.as_str().filter(|text| !text.is_empty()).map(str::to_owned));
-        value.for_each_child(|_, child| open.push(child.clone()));
-    }
-    names
 }
 
 /// The recorded attributes of a managed instance's current object.

@@ -1,6 +1,6 @@
 //! Recognises the entries that AWS and its controllers put into an object.
 
-use super::attributes::{member, strings};
+use super::attributes::member;
 use engine_model::provider_facts::ServiceDefault;
 use values::Value;
 
@@ -26,7 +26,7 @@ pub(super) fn is_controller_rule(rule: &Value, source: &str) -> bool {
 pub(super) fn is_default(default: &ServiceDefault, parent: &Value, value: &Value) -> bool {
     match default {
         ServiceDefault::None => false,
-        ServiceDefault::Only(text) => strings(value).iter().all(|string| string == text),
+        ServiceDefault::Only(text) => value.strings().iter().all(|string| string == text),
         ServiceDefault::OwnerGrant => is_owner_only(value),
         ServiceDefault::TopicPolicy => is_default_topic_policy(parent, value),
         ServiceDefault::KeyPolicy => is_default_key_policy(parent, value),

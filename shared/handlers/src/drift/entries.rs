@@ -1,7 +1,7 @@
 //! Splits an attribute into entries, such as single rules. An entry and the resource that manages
 //! it get the same key, so that they can be matched. All values here are unmarked.
 
-use super::attributes::{member, strings, text};
+use super::attributes::{member, text};
 use super::aws;
 use engine_model::provider_facts::{Child, Form, Manages, Part};
 use sha2::{Digest, Sha256};
@@ -156,7 +156,7 @@ fn sources(rule: &Value, group: &str) -> BTreeSet<String> {
     let listed_sources = SOURCES
         .iter()
         .filter_map(|name| rule.attribute(name))
-        .flat_map(|sources| strings(&sources));
+        .flat_map(|sources| sources.strings());
     let is_self = rule.attribute("self").and_then(|flag| flag.as_bool()) == Some(true);
     listed_sources
         .map(|source| normal_source(&source))

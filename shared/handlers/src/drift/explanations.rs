@@ -1,6 +1,6 @@
 //! Decides whether the records of an estate account for a change of an object.
 
-use super::attributes::{member, strings};
+use super::attributes::member;
 use super::entries::Entries;
 use super::parts::{is_child, managed_parts_of};
 use engine_model::provider_facts::parts;
@@ -97,7 +97,7 @@ impl Explanations {
     pub fn add(&mut self, ty: &str, record: &Value) {
         for part in parts(ty) {
             for child in part.children.iter().filter(|child| child.ty == ty) {
-                for parent in record.attribute(&child.parent).iter().flat_map(strings) {
+                for parent in record.attribute(&child.parent).iter().flat_map(Value::strings) {
                     let keys = part.keys_of(child, record, &parent);
                     self.keys.entry(parent).or_default().extend(keys);
                 }

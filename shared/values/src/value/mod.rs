@@ -10,7 +10,7 @@ pub use path::{Path, PathStep};
 
 use crate::stack::with_stack;
 use crate::{Marks, Number, Type};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
 
@@ -423,6 +423,16 @@ impl Value {
             }
         }
         false
+    }
+    /// All non-empty strings in this value, at any depth.
+    pub fn strings(&self) -> BTreeSet<String> {
+        let mut strings = BTreeSet::new();
+        let mut open = vec![self.clone()];
+        while let Some(value) = open.pop() {
+            strings.extend(value.as_str().filter(|text| !text.is_empty()).map(str::to_owned));
+            value.for_each_child(|_, child| open.push(child.clone()));
+        }
+        strings
     }
     /// Calls `f` for each direct child in order, with the path step that leads to it.
     pub fn for_each_child(&self, mut f: impl FnMut(PathStep, &Value)) {

@@ -250,10 +250,11 @@ class Team:
             status, output = self.scene.plumb("ada", estate, "submit", "-apply", "-json", "main")
             assert status == 0, output
             run = json.loads(output)["run"]
-            self.scene.wait(estate, run, "nothing_to_do")
-            assert_only_planned(estate, run)
-            self.assert_ran(estate, run)
-        return "the unedited configuration has no changes in the stack, and runs no command"
+            waiting = self.approve(estate, run)
+            assert not any(waiting["changes"].values()), waiting
+            self.scene.wait(estate, run, "applied")
+            self.assert_ran(estate, run, migrate="v1", smoke="v1")
+        return "the unedited configuration has no changes in the stack, and its commands first run after an approval"
 
     def preview(self) -> str:
         github = self.scene.github

@@ -137,6 +137,10 @@ def apply_on_one_review(team: Team, files: Files) -> None:
     """Adds an environment in which nothing is deferred, and then replaces its subnet."""
     files["test_platform/main.tf"] = PLATFORM_WITHOUT_KEYS
     team.by_review = True
+    # A merge is held until the deployment has noticed the new estates.
+    team.enable(team.host.commit(files, team.host.main, "ada"), is_combined=False)
+    team.restart()
+    team.settle(lambda: all(team.runs(f"test_{layer}") for layer in LAYERS))
     for cidr in ("10.0.1.0", "10.0.9.0"):
         files["test_network/main.tf"] = LAYERS["network"].replace("10.0.1.0", cidr)
         merge = ReviewedMerge(team, team.propose(files), random.Random(0))

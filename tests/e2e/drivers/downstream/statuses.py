@@ -60,19 +60,13 @@ def losing_runs(team: Team, estate: str) -> Iterator[None]:
     aside.rename(origins)
 
 
-def restart(team: Team) -> None:
-    """A server that starts finishes interrupted requests, and runs the branch check."""
-    team.__exit__()
-    team.__enter__()
-
-
 def catch_up(team: Team, lost: str, files: Files) -> None:
     """The next push includes the lost commit, which therefore gets no status: neither green nor pending for ever."""
     pull = team.host.open(files, "ada")
     team.enable(pull.head, is_combined=True)
     team.merge(pull)
     assert results(team, pull.merge_commit) == {"success"}
-    restart(team)
+    team.restart()
     team.until("the end of all runs", lambda: all(run["status"] in ENDED for run in team.all_runs()))
     assert not team.failures(), team.failures()
     assert lost not in team.host.statuses, team.host.statuses[lost]
@@ -322,7 +316,7 @@ def let_expire(team: Team) -> dict:
     run = newest(team, "app", WAITING)
     next_second(team)
     next_second(team)
-    restart(team)
+    team.restart()
     team.until("the expiry of a plan", lambda: team.status(run) == "timed_out")
     return run
 

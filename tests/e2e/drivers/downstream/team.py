@@ -86,6 +86,11 @@ class Team(Server):
         super().write(f"{name}.new", text)
         (self.root / f"{name}.new").replace(self.root / name)
 
+    def restart(self) -> None:
+        """A server that starts finishes interrupted requests, and runs the branch check."""
+        self.__exit__()
+        self.__enter__()
+
     def propose(self, files: Files, is_combined: bool = False) -> Preview:
         pull = self.host.open(files, "ada")
         self.enable(pull.head, is_combined)

@@ -59,6 +59,7 @@ pub(super) fn check(context: &EvalContext, plan: &Plan, graph: &Graph<Vertex>) -
         } else {
             match (is_deleted_first(graph, from, to), certainty) {
                 (true, Certainty::Certain) if can_move => &mut refused_moves,
+                (true, Certainty::Likely) if has_other_blocks(context, from, to) => continue,
                 (true, _) if can_move => &mut moves,
                 (true, _) => &mut shifts,
                 (false, Certainty::Likely) if is_rotation(plan, to) => continue,
@@ -166,6 +167,25 @@ pub(super) fn check_untargeted(context: &EvalContext, plan: &Plan) -> Option<Dia
 fn whole_key(context: &EvalContext, change: &ResourceInstanceChange) -> Option<(Key, Certainty)> {
     key_with_certainty(context, change, &change.after)
         .or_else(|| Some((nameless_key(context, change)?, Certainty::Likely)))
+}
+
+/// Whether a new object without a name has a string in its nested blocks that the old one lacks, as
+/// two rules of one listener do. A key cannot hold blocks, because the provider fills in parts.
+fn has_other_blocks(
+    context: &EvalContext,
+    from: &ResourceInstanceChange,
+    to: &ResourceInstanceChange,
+) -> bool {
+    if key_with_certainty(context, to, &to.after).is_some() {
+        return false;
+    }
+    let Some(schemas) = context.pool.schema(&to.provider.provider) else { return false };
+    let Some(schema) = schemas.resources.get(&to.address.resource.ty) else { return false };
+    let old_strings = from.before.strings();
+    // Timeouts do not describe the object.
+    let names = schema.block.blocks.keys().filter(|name| &***name != "timeouts");
+    let mut blocks = names.filter_map(|name| to.after.attribute(name));
+    blocks.any(|block| !block.strings().is_subset(&old_strings))
 }
 
 /// The imports, and the creates that give an instance another key, by type and provider.

@@ -25,6 +25,20 @@ fn a_saved_plan_deletes_the_old_object_first() {
 }
 
 #[test]
+fn objects_without_a_name_are_told_apart_by_their_blocks() {
+    let nested = |label: &str, value: &str| {
+        format!("resource \"test_nested\" \"{label}\" {{\nset {{ value = {value:?} }}\n}}\n")
+    };
+    let estate = Estate::new(&nested("old", "a"));
+    estate.succeed(&["apply", "-auto-approve"]);
+    for (value, is_rename) in [("a", true), ("b", false)] {
+        estate.configure(&nested("new", value));
+        let planned = estate.succeed(&["plan"]);
+        assert_eq!(planned.flat().contains("another address"), is_rename, "{}", planned.printed());
+    }
+}
+
+#[test]
 fn a_test_may_change_the_key_of_an_instance() {
     let estate = Estate::new(
         "variable \"key\" {}\nresource \"test_thing\" \"x\" {\nfor_each = toset([var.key])\nname = \"a\"\n}",

@@ -493,6 +493,9 @@ resource "terraform_data" "trigger" {
 "#;
     let killed_after = |writes: usize| {
         let checkout = Checkout::with(configuration);
+        // With other changes beside the trigger's, a number would not always name the same write.
+        let chain = format!("-target=test_thing.link_{}", LINKS - 1);
+        checkout.succeed(checkout.plumb(&["-chdir=network", "apply", "-auto-approve", &chain]));
         let mut apply = checkout.plumb(&["-chdir=network", "apply", "-auto-approve"]);
         let output = apply.env("PLUMB_TEST_KILL_AFTER_WRITE", writes.to_string()).output().unwrap();
         assert!(!output.status.success(), "{output:?}");
