@@ -103,8 +103,8 @@ fn creates_killed_after_any_write() {
     let check = |death, estate: &Estate| check_creates(death, estate, 1);
     let writes = die_everywhere(&to_create(), 1, &[], Death::Write, check);
     let things = created().len();
-    // Three writes of a first apply record the owner and the pointer.
-    assert!((things..=3 * things + 1 + 10 + 3).contains(&writes), "{writes} writes");
+    // Three writes of a first apply record the owner and the pointer, and two are for the turn.
+    assert!((things..=3 * things + 1 + 10 + 3 + 2).contains(&writes), "{writes} writes");
 }
 
 #[test]
