@@ -17,7 +17,7 @@ use views::run_report::{Message, StepReport};
 /// The most reasons that a run lists.
 const LISTED: usize = 20;
 
-/// What a revert's plan needs, whatever else holds its run.
+/// Whether a revert's plan needs a person. The run may also need one because of a hold.
 pub(super) enum Revert {
     /// It only restores recorded values, for these findings.
     Safe(Vec<Finding>),
