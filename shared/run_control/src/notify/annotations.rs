@@ -126,8 +126,8 @@ fn hold_warning(state: &Run) -> Option<String> {
             format!("To plan this commit again and apply it, run `{}`.", Remedy::Resubmit)
         } else {
             format!(
-                "This plan may undo that. While the hold lasts, a merge needs an approval, even \
-                 after a review. {exit}"
+                "This plan includes any change that the hold keeps back. While the hold lasts, a \
+                 merge needs an approval, even after a review. {exit}"
             )
         };
         return Some(format!("Warning: the estate is on hold: {cause}. {advice}"));
