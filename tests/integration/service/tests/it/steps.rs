@@ -20,6 +20,7 @@ mod long_runner;
 mod module_sources;
 mod origin;
 mod paths;
+mod patient_clock;
 mod preview;
 mod profiles;
 mod protection;
