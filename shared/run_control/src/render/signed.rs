@@ -150,7 +150,7 @@ pub(super) async fn render(
         }
     } else if let Some(revert) = revert {
         needs_person = !Box::pin(revert.approves(step, &reference)).await?;
-        facts.has_objection = needs_person;
+        facts.has_objection |= needs_person;
     }
     // Only a person who sees the warning can approve a run that is held. A pull request's review
     // covers no release, because the reviewer may have made that.
