@@ -40,11 +40,12 @@ def partly_applied_reader(plumb: str) -> None:
         rollback = newest(team, "app", WAITING)
         queued = team.until("the wait of net", lambda: (run := team.runs("net")[0]).get("waiting_for") and run)
         assert queued["waiting_for"]["estate"] == "app", queued
+        assert "this is a rollback" in text(team, rollback) and "on hold" not in text(team, rollback), text(team, rollback)
         reject(team, rollback)
         # No part of the rollback has been applied, so all of it is withdrawn.
         assert team.until("the end of the rollback of net", lambda: team.status(queued) in ENDED and team.status(queued)) == "superseded"
-        newest(team, "net", "nothing_to_do")
-        assert "net.new" in cloud.things()
+        team.until("the failed commit in app", lambda: any(run["status"] == WAITING and run["commit"]["sha"] == team.host.main for run in team.runs("app")))
+        assert all(run["status"] in ENDED for run in team.runs("net")) and "net.new" in cloud.things()
 
 
 def redirected_output(plumb: str) -> None:

@@ -144,8 +144,8 @@ def lost_and_removed(plumb: str) -> None:
 
 
 def retry_after_a_hotfix(plumb: str) -> None:
-    """The head, at which the hotfix is applied, has only a later change that does not concern the estate."""
-    with in_cloud(plumb, ONE_ESTATE) as (team, _):
+    """The hotfix is applied at a later commit, whose files were never compared, so the retry asks a person."""
+    with in_cloud(plumb, ONE_ESTATE) as (team, cloud):
         undoing = Undoing(team, team.host.main, {})
         team.host.failing, team.host.failure_status = "tarball", HTTPStatus.UNAUTHORIZED
         team.merge(team.host.open({"app/new.tf": thing("app", "new") + thing("app", "fix")}, "ada"))
@@ -156,7 +156,10 @@ def retry_after_a_hotfix(plumb: str) -> None:
         undoing.confirm("ada", "-estate=app", "submit", "-apply", "-target=test_thing.fix", "main")
         assert team.approve(newest(team, "app", WAITING), "lin") == "applied"
         undoing.confirm("ada", "-estate=app", "retry", failed["run"])
-        assert newest(team, "app", WAITING, *ENDED)["status"] == "applied"
+        retry = newest(team, "app", WAITING, *ENDED)
+        assert retry["status"] == WAITING and retry["rollback_of"] == team.host.main, retry
+        assert team.approve(retry, "lin") == "applied"
+        assert {"app.new", "app.fix"} <= cloud.things().keys()
 
 
 def layers_with_output(name: str) -> Files:
@@ -358,7 +361,7 @@ def drifting_estate(plumb: str) -> Iterator[tuple[Team, Cloud]]:
 
 
 def drift_after_a_hotfix(plumb: str) -> None:
-    """The revert plans the applied commit, which lacks the hotfix, but it is no rollback."""
+    """The revert plans the applied commit, which lacks the hotfix, so it asks a person. It leaves the hotfix alone."""
     with drifting_estate(plumb) as (team, cloud):
         undoing = Undoing(team, team.host.main, {})
         team.by_review = True
@@ -367,7 +370,9 @@ def drift_after_a_hotfix(plumb: str) -> None:
         newest(team, "app", WAITING)
         undoing.confirm("ada", "-estate=app", "submit", "-apply", "-target=test_thing.fix", "main")
         assert team.approve(newest(team, "app", WAITING), "lin") == "applied"
-        assert check_drift(team, cloud, undoing)["status"] != WAITING
+        revert = check_drift(team, cloud, undoing)
+        assert revert["status"] == WAITING and revert["rollback_of"] == team.host.main, revert
+        assert team.approve(revert, "lin") == "applied"
         assert cloud.things()["app.own"]["tags"] == {"v": "good"} and "app.fix" in cloud.things()
 
 
@@ -422,10 +427,12 @@ def first_run_of_an_added_estate(plumb: str) -> None:
     with in_cloud(plumb, TWO_ESTATES | project({"net": []})) as (team, _):
         earlier = team.host.open({"net/new.tf": thing("net", "new"), "web/new.tf": thing("web", "new")}, "ada")
         assert team.roll_out(earlier)
-        next_second(team)
         team.estates = ["net", "web"]
         team.estate_settings = {"web": "approvals = { required = true }\n"}
         team.configure(by_review="false", combined_status="true")
+        team.restart()
+        team.until("the run that finds web not enabled", lambda: [run["status"] for run in team.runs("web")] == ["nothing_to_do"])
+        next_second(team)
         adding = team.host.open(project({"net": [], "web": []}) | {"web/more.tf": thing("web", "more")}, "ada")
         team.merge(adding)
         first = newest(team, "web", WAITING)
