@@ -17,7 +17,7 @@ pub fn of_estate(
     estate: &EstateReference,
 ) -> HoldReasons {
     let has_failed = view.estate(estate).is_some_and(|own| own.status == EstateStatus::NeedsRetry);
-    let mut hold = setbacks(view, deployment, estate, &view.setbacks(estate, None));
+    let mut hold = setbacks(view, deployment, estate, None);
     if has_failed && let Some(to) = view.board().unfinished_rollback(estate) {
         // The board takes a rollback for a change of its own, which a person may have declined.
         hold.retain(|reason| {
@@ -39,9 +39,7 @@ pub fn of_run(
     (estate, id): (&EstateReference, &RunId),
     run: &RunView<'_>,
 ) -> HoldReasons {
-    let mut causes = view.setbacks(estate, Some(id));
-    causes.retain(|cause| !is_of_undone_push(run, cause));
-    let mut hold = setbacks(view, deployment, estate, &causes);
+    let mut hold = setbacks(view, deployment, estate, Some(id));
     for cause in &run.holds {
         hold.extend(worded(cause.reason));
         for other in cause.estates.iter().map(|other| (*other).clone()) {
@@ -53,14 +51,6 @@ pub fn of_run(
         }
     }
     hold
-}
-
-/// A rollback can carry the very push that it undoes, through outputs that it still has to follow.
-/// It needs an approval anyway, and must not tell its approver that it includes that push.
-fn is_of_undone_push(run: &RunView<'_>, cause: &SetbackCause<'_>) -> bool {
-    let Change::Push(push) = &cause.change else { return false };
-    cause.setback != Setback::Forced
-        && run.undoes.binary_search_by_key(&push.at, |undone| undone.at).is_ok()
 }
 
 /// `None` for a reason that names other estates, or that a run shows apart from its hold.
@@ -83,8 +73,9 @@ fn setbacks(
     view: &View<'_>,
     deployment: &Deployment,
     estate: &EstateReference,
-    causes: &[SetbackCause<'_>],
+    run: Option<&RunId>,
 ) -> HoldReasons {
+    let causes = view.setbacks(estate, run);
     let newest = &causes[causes.len().saturating_sub(MAX_SETBACKS)..];
     newest.iter().map(|cause| setback(view, deployment, estate, cause)).collect()
 }

@@ -61,7 +61,7 @@ impl<'b> Rules<'b> {
         let facts = &board.estates[estate];
         let place = &self.waits.order[estate];
         let changes = board.carried_by(estate, run);
-        let mut reasons = self.setbacks(estate, &changes);
+        let mut reasons = self.setbacks(estate, &changes, &board.wholly_undone(estate, run));
 
         let has_options = matches!(run.kind, Kind::Partial | Kind::Variables | Kind::Destroy);
         let is_upload = run.kind == Kind::Upload;
@@ -86,7 +86,7 @@ impl<'b> Rules<'b> {
                 reasons.insert(reason, Extent::default());
             }
         }
-        if run.plan.as_ref().is_some_and(|plan| plan.has_objection) {
+        if run.has_objection() {
             // Any later apply may have given it another cause.
             reasons.entry(Reason::Objection).or_default().newest = facts.touched;
         }
@@ -132,27 +132,34 @@ impl<'b> Rules<'b> {
         reasons
     }
 
-    /// The setbacks of these changes that hold an estate.
-    pub(super) fn setbacks(&self, estate: EstateIndex, changes: &[Tick]) -> Reasons {
+    /// The setbacks of these changes that hold an estate. A run can carry a push that it undoes,
+    /// through outputs that it has yet to follow. That push's rollback is no reason against it.
+    pub(super) fn setbacks(
+        &self,
+        estate: EstateIndex,
+        changes: &[Tick],
+        undone: &[Tick],
+    ) -> Reasons {
         let place = &self.waits.order[estate];
         let itself = EstateSet::from_iter([estate]);
         let mut itself_or_before = itself.clone();
         itself_or_before.add_all(&place.before);
         let mut reasons = Reasons::new();
-        for (setback, marked) in
-            changes.iter().filter_map(|change| self.marks.get(change)).flatten()
-        {
-            let scope = match setback {
-                Setback::Declined | Setback::RolledBack | Setback::Forced => &itself_or_before,
-                Setback::Failed | Setback::Skipped => &place.earlier_stages,
-                Setback::Circular => &itself,
-            };
-            if marked.estates.intersects(scope)
-                && let Some((newest, _)) =
-                    marked.times.iter().rfind(|(_, other)| scope.contains(*other))
-            {
-                let extent = reasons.entry(Reason::Setback(*setback)).or_default();
-                extent.add(&marked.estates.clone().within(scope), *newest);
+        for change in changes {
+            for (setback, marked) in self.marks.get(change).into_iter().flatten() {
+                let scope = match setback {
+                    Setback::RolledBack if undone.binary_search(change).is_ok() => continue,
+                    Setback::Declined | Setback::RolledBack | Setback::Forced => &itself_or_before,
+                    Setback::Failed | Setback::Skipped => &place.earlier_stages,
+                    Setback::Circular => &itself,
+                };
+                if marked.estates.intersects(scope)
+                    && let Some((newest, _)) =
+                        marked.times.iter().rfind(|(_, other)| scope.contains(*other))
+                {
+                    let extent = reasons.entry(Reason::Setback(*setback)).or_default();
+                    extent.add(&marked.estates.clone().within(scope), *newest);
+                }
             }
         }
         reasons

@@ -198,14 +198,16 @@ impl<'b> View<'b> {
     /// The setbacks that hold an open run, or without one a run of the estate's head.
     pub fn setbacks(&self, name: &EstateReference, run: Option<&RunId>) -> Vec<SetbackCause<'b>> {
         let Some(index) = self.board.estates.get_index_of(name) else { return Vec::new() };
-        let run = run.and_then(|run| self.board.find_run(name, run));
+        let at = run.and_then(|run| self.board.find_run(name, run));
+        let run = at.map(|at| &self.board.estates[index].runs[at.run]);
         let changes = match run {
-            Some(at) => self.board.carried_by(index, &self.board.estates[index].runs[at.run]),
+            Some(run) => self.board.carried_by(index, run),
             None => self.board.carried(index, self.board.clock),
         };
+        let undone = run.map(|run| self.board.wholly_undone(index, run)).unwrap_or_default();
         let mut causes = Vec::new();
         for change in changes {
-            for (reason, extent) in self.rules.setbacks(index, &[change]) {
+            for (reason, extent) in self.rules.setbacks(index, &[change], &undone) {
                 let Reason::Setback(setback) = reason else { continue };
                 for estate in self.names(&extent.estates) {
                     let change = self.change(index, change);

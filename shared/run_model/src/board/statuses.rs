@@ -150,7 +150,7 @@ impl<'b> View<'b> {
             target: self.board.target(index).commit,
             last_run: estate.last_run.as_ref(),
             runs: estate.runs.iter().map(|run| &run.id).collect(),
-            holds: self.holds(index, &self.rules.setbacks(index, &changes), &changes),
+            holds: self.holds(index, &self.rules.setbacks(index, &changes, &[]), &changes),
             upstream: self.names(&inputs),
         })
     }
@@ -307,7 +307,7 @@ impl<'b> View<'b> {
     fn holds(&self, index: EstateIndex, reasons: &Reasons, changes: &[Tick]) -> Vec<Hold<'b>> {
         let mut causes: BTreeMap<Reason, Vec<Change<'b>>> = BTreeMap::new();
         for change in changes {
-            for reason in self.rules.setbacks(index, &[*change]).into_keys() {
+            for reason in self.rules.setbacks(index, &[*change], &[]).into_keys() {
                 causes.entry(reason).or_default().push(self.change(index, *change));
             }
         }

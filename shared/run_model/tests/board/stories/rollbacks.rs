@@ -176,6 +176,33 @@ fn a_destroy_after_half_an_apply_is_no_rollback() {
 }
 
 #[test]
+fn a_revert_of_drift_after_half_an_apply_is_no_rollback() {
+    let mut story = Story::new(&[]);
+    story.push(&[set(StagingApp, FailsToApply, 2)]);
+    let address = Address::Own(File::Own(StagingApp), Resource(0));
+    let mut drifted = story.0.history.cloud.get(StagingApp, address);
+    drifted.value = Some(0);
+    story.0.history.cloud.set(StagingApp, address, drifted);
+    story.0.history.life(StagingApp).drifted.insert(address);
+    story.0.request_in_place(StagingApp, Kind::Revert);
+    story.wait();
+    assert_eq!(story.version(StagingApp), 1);
+    assert_eq!(story.status(StagingApp), NeedsRetry);
+}
+
+#[test]
+fn the_rollback_of_a_reader_that_has_failed_halfway_is_not_held_by_itself() {
+    let mut story = Story::new(&[]);
+    story.push(&[set(ProdNet, Output, 2), set(ProdDb, FailsToApply, 2)]);
+    story.request(&[ProdNet, ProdDb], FIRST, Kind::Full);
+    let name = story.0.name(ProdDb);
+    let id = story.page(ProdDb).run;
+    let view = View::new(&story.0.board);
+    assert!(view.run(&name, &id).unwrap().needs_person);
+    assert!(view.setbacks(&name, Some(&id)).is_empty());
+}
+
+#[test]
 fn a_reader_does_not_wait_for_an_output_that_a_rollback_has_undone() {
     let mut story = Story::new(&[ProdDb]);
     let good = story.push(&[set(ProdNet, Output, 1)]);
