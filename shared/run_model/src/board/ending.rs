@@ -19,7 +19,11 @@ pub(super) fn admit(board: &mut Board, at: RunIndex) {
     let run = board.estates[at.estate].runs[at.run].clone();
     let target = use_attempt(board, at.estate, &run);
     let before = board.estates[at.estate].contents.clone();
-    let undone = board.undone(at.estate, &run);
+    let mut undone = board.undone(at.estate, &run);
+    if run.kind == Kind::Revert {
+        // Approving a revert of drift is no decision against a push that is still to be finished.
+        undone.retain(|push| *push <= before.applied.push);
+    }
     let estate = &mut board.estates[at.estate];
     for push in undone {
         estate.mark(push, Setback::RolledBack, Some(run.number), job);

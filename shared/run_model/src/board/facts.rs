@@ -387,14 +387,8 @@ impl Board {
     /// The pushes that an estate may have applied, and that a run would take back.
     pub(super) fn undone(&self, estate: EstateIndex, run: &Run) -> Vec<Tick> {
         let contents = &self.estates[estate].contents;
-        // A revert has an objection unless it only restores recorded values.
-        let only_restores = run.kind == Kind::Revert && !run.has_objection();
         // Such a run still writes its commit's outputs, so it undoes a push that has overtaken it.
-        let newest = if run.is_in_place || only_restores {
-            contents.applied.push
-        } else {
-            contents.reached.reach
-        };
+        let newest = if run.is_in_place { contents.applied.push } else { contents.reached.reach };
         self.between(estate, run.position.push, newest).map(|push| push.at).collect()
     }
 
@@ -554,10 +548,6 @@ impl Run {
 
     pub(super) fn is_requested(&self) -> bool {
         matches!(self.cause, Cause::Request | Cause::SavedPlan)
-    }
-
-    pub(super) fn has_objection(&self) -> bool {
-        self.plan.as_ref().is_some_and(|plan| plan.has_objection)
     }
 
     pub(super) fn is_applying(&self) -> bool {

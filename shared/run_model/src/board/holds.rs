@@ -86,7 +86,7 @@ impl<'b> Rules<'b> {
                 reasons.insert(reason, Extent::default());
             }
         }
-        if run.has_objection() {
+        if run.plan.as_ref().is_some_and(|plan| plan.has_objection) {
             // Any later apply may have given it another cause.
             reasons.entry(Reason::Objection).or_default().newest = facts.touched;
         }

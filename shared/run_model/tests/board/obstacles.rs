@@ -70,10 +70,7 @@ fn has_cause(
             named.iter().all(|reader| history.may_read(*reader, estate) && has_gone_beyond(reader))
         }
         Reason::OwnApproval => layout.own_approvals.contains(&estate),
-        Reason::Objection => {
-            run.kind == Kind::Revert
-                || life.endings.iter().any(|(.., outcome)| *outcome == Outcome::Lost)
-        }
+        Reason::Objection => life.endings.iter().any(|(.., outcome)| *outcome == Outcome::Lost),
         Reason::Setback(setback) => named.iter().all(|other| {
             let is_in_reach = match setback {
                 Setback::Failed | Setback::Skipped => staging.contains(other),

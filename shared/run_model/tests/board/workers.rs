@@ -122,8 +122,6 @@ fn summarize(world: &World, estate: Estate, commit: Commit, kind: Kind, changes:
     } else {
         (!deleted.is_empty() && deleted.len() == changes.len()).then_some(Removal::Objects)
     };
-    let undoes_later_commit =
-        changes.keys().any(|address| history.cloud.get(estate, *address).source > Some(commit));
     let mut outputs = BTreeSet::from(["value".to_owned()]);
     if repository
         .blocks(commit, estate)
@@ -140,7 +138,7 @@ fn summarize(world: &World, estate: Estate, commit: Commit, kind: Kind, changes:
         creates: created.into_iter().filter_map(Address::resource_type).collect(),
         has_only_commands: false,
         is_not_enabled: false,
-        has_objection: repeats_command || (kind == Kind::Revert && undoes_later_commit),
+        has_objection: repeats_command,
         dependencies: Dependencies {
             estates: repository
                 .inputs(commit, estate)

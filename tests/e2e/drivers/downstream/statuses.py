@@ -361,7 +361,7 @@ def drifting_estate(plumb: str) -> Iterator[tuple[Team, Cloud]]:
 
 
 def drift_after_a_hotfix(plumb: str) -> None:
-    """The revert plans the applied commit, which lacks the hotfix, but it is no rollback."""
+    """The revert plans the applied commit, which lacks the hotfix, so it asks a person. It leaves no hold."""
     with drifting_estate(plumb) as (team, cloud):
         undoing = Undoing(team, team.host.main, {})
         team.by_review = True
@@ -370,7 +370,9 @@ def drift_after_a_hotfix(plumb: str) -> None:
         newest(team, "app", WAITING)
         undoing.confirm("ada", "-estate=app", "submit", "-apply", "-target=test_thing.fix", "main")
         assert team.approve(newest(team, "app", WAITING), "lin") == "applied"
-        assert check_drift(team, cloud, undoing)["status"] != WAITING
+        revert = check_drift(team, cloud, undoing)
+        assert revert["status"] == WAITING and revert["rollback_of"] == team.host.main, revert
+        assert team.approve(revert, "lin") == "applied"
         assert not status_of(team, "app").get("hold")
         assert cloud.things()["app.own"]["tags"] == {"v": "good"} and "app.fix" in cloud.things()
 

@@ -176,7 +176,7 @@ fn a_destroy_after_half_an_apply_is_no_rollback() {
 }
 
 #[test]
-fn a_revert_of_drift_after_half_an_apply_is_no_rollback() {
+fn a_revert_of_drift_after_half_an_apply_needs_a_person_and_leaves_no_hold() {
     let mut story = Story::new(&[]);
     story.push(&[set(StagingApp, FailsToApply, 2)]);
     let address = Address::Own(File::Own(StagingApp), Resource(0));
@@ -186,8 +186,10 @@ fn a_revert_of_drift_after_half_an_apply_is_no_rollback() {
     story.0.history.life(StagingApp).drifted.insert(address);
     story.0.request_in_place(StagingApp, Kind::Revert);
     story.wait();
+    assert_eq!(story.version(StagingApp), 0);
+    story.approve(StagingApp);
     assert_eq!(story.version(StagingApp), 1);
-    assert_eq!(story.status(StagingApp), NeedsRetry);
+    assert!(View::new(&story.0.board).setbacks(&story.0.name(StagingApp), None).is_empty());
 }
 
 #[test]
