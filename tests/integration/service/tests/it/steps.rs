@@ -20,7 +20,6 @@ mod long_runner;
 mod module_sources;
 mod origin;
 mod paths;
-mod patient_clock;
 mod preview;
 mod profiles;
 mod protection;

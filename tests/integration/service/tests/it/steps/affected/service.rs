@@ -3,7 +3,6 @@
 use super::repository::{Repository, sha};
 use crate::api::webhooks::{delivery, signature};
 use crate::functions::{Functions, is_last};
-use crate::steps::patient_clock::PatientClock;
 use crate::steps::{Scene, scene};
 use async_trait::async_trait;
 use project_settings::secrets::{Secret, SecretError, Secrets};
@@ -58,7 +57,7 @@ impl Service {
     pub(super) async fn new(settings: &str, files: &[(&str, &str)]) -> Service {
         let mut scene = scene("");
         let clock = Arc::new(SetClock::at(1_000_000));
-        scene.environment.clock = Arc::new(PatientClock(clock.clone()));
+        scene.environment.clock = clock.clone();
         let repository = Arc::new(Repository::default());
         repository.lock().commit(files);
         let service = Service { scene, repository, clock, started: Mutex::default(), finished: 0 };

@@ -1,7 +1,7 @@
 //! A deployment and its repository host in one process, with seeded faults. It has no estates or
 //! people of its own. [`executions`](super::executions) takes its steps.
 
-use super::super::patient_clock::PatientClock;
+use super::super::live::LOG_INTERVAL;
 use super::super::{Scene, scene};
 use super::git::Person;
 use super::host::Host;
@@ -10,6 +10,7 @@ use super::process::{self, Crash};
 use super::roles::Role;
 use engine_model::environment::clock::Clock;
 use engine_model::environment::identifiers::Principal;
+use jiff::Timestamp;
 use run_api::{Api, ApiError, ApiRequest};
 use run_model::board::{self, Board, Task, View};
 use run_model::deployment::HostKind;
@@ -23,7 +24,9 @@ use run_store::states::RunStateError;
 use serde_json::Value;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
+use std::pin::Pin;
 use std::sync::Arc;
+use std::time::Duration;
 use test_environment::SetClock;
 
 #[derive(Clone, Copy, PartialEq)]
@@ -34,6 +37,32 @@ pub(super) enum Faults {
     /// Every function dies after its first write, its retry after the second, and so on until it
     /// finishes.
     EveryWrite,
+}
+
+/// A clock that skips pauses, and on which no time limit is reached.
+struct PatientClock(Arc<SetClock>);
+
+impl Clock for PatientClock {
+    fn now(&self) -> Timestamp {
+        self.0.now()
+    }
+    fn elapsed(&self) -> Duration {
+        self.0.elapsed()
+    }
+    fn sleep(&self, duration: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+        let clock = self.0.clone();
+        Box::pin(async move {
+            if duration > Duration::from_mins(5) {
+                std::future::pending::<()>().await;
+            }
+            // A step's live log would otherwise read and write in every turn.
+            let turns = if duration == LOG_INTERVAL { 200 } else { 1 };
+            for _ in 0..turns {
+                tokio::task::yield_now().await;
+            }
+            clock.advance(duration.as_secs().try_into().unwrap());
+        })
+    }
 }
 
 pub(super) struct Service {
