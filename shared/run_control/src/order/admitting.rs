@@ -11,7 +11,7 @@ use run_model::kind::RunKind;
 use run_model::origin::{Admission, Origin};
 use run_model::reference::Answer;
 use run_model::run::Run;
-use run_model::source::{Commit, RunSource};
+use run_model::source::{Commit, RevisionName, RunSource};
 use run_step::error::StepError;
 use run_step::output::StepOutput;
 use run_step::step::Step;
@@ -53,7 +53,10 @@ pub(crate) async fn admit(
         let pinned = Box::pin(revisions::pin(step, repository, &revision)).await?;
         let branch = Branch::from_commit(&pinned);
         commit = RequestedCommit::Pushed(pinned.sha.clone());
-        if board.head(&branch.on_board()).is_none_or(|head| head.commit != pinned.sha) {
+        // Only the branch's name shows that the host has no push whose webhook is late or lost.
+        let is_head = revision.name == RevisionName::Ref(revision.branch)
+            && board.head(&branch.on_board()).is_some_and(|head| head.commit == pinned.sha);
+        if !is_head {
             let log;
             (*board, log) = client.follow_branch(board.clone(), repository, &branch, None).await?;
             commit = place(&log, board, &branch, pinned.sha);

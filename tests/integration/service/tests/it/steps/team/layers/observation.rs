@@ -126,6 +126,7 @@ impl World {
             (Stage::Begin | Stage::Planned(_), Stage::Fetch | Stage::Plan) if !is_early => {
                 self.oracle.admitted(run);
             }
+            (Stage::Begin, Stage::Report(Outcome::Failed, _)) => self.oracle.failed_unread(run),
             (Stage::Plan, Stage::Planned(response)) => {
                 self.empty_plans.retain(|other| other.run != reference.run);
                 match response["answer"].as_str() {

@@ -2,6 +2,7 @@
 
 use super::super::service::Faults;
 use super::World;
+use super::edits::PASSING_FAILURE;
 use super::oracle::{Run, Violation, Waiting};
 use run_model::reference::RunReference;
 use std::collections::BTreeSet;
@@ -97,6 +98,7 @@ impl World {
         }
         if !self.oracle.is_all_up_to_date() {
             self.oracle.count("recoveries by submitting the head");
+            self.service.clock.advance(PASSING_FAILURE);
             self.submit_in_order();
         }
     }

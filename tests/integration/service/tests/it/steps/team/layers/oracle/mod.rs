@@ -49,6 +49,8 @@ struct RunHistory {
     was_queued: bool,
     /// Whether a person has approved its final plan.
     is_approved: bool,
+    /// Whether it has failed before it could read its branch.
+    is_unread: bool,
 }
 
 struct Success {
@@ -234,6 +236,11 @@ impl Oracle {
         self.run_mut(&run.id).admitted = self.tick();
     }
 
+    /// Such a failure says nothing about the run's pushes. It is like a lost webhook.
+    pub(super) fn failed_unread(&mut self, run: &Run) {
+        self.run_mut(&run.id).is_unread = true;
+    }
+
     pub(super) fn plan_failed(&mut self, run: &Run) {
         self.count("failed plans");
         if run.estate.stage == STAGING {
@@ -317,7 +324,7 @@ impl Oracle {
         if matches!(ending, Ending::Failed | Ending::Declined) {
             self.add_setback(run, ending);
         }
-        if ending == Ending::Failed && run.estate.stage == STAGING {
+        if ending == Ending::Failed && run.estate.stage == STAGING && !self.run(run).is_unread {
             self.object_to_run(run, Reason::Failed);
         }
     }
