@@ -79,8 +79,6 @@ pub struct Hold<'b> {
     pub reason: Reason,
     /// The estates that cause it, for a reason that has any.
     pub estates: Vec<&'b EstateReference>,
-    /// The changes that had the setback, for a reason that is one.
-    pub changes: Vec<Change<'b>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -94,8 +92,6 @@ pub struct EstateView<'b> {
     pub target: Option<String>,
     pub last_run: Option<&'b (RunId, Outcome)>,
     pub runs: Vec<&'b RunId>,
-    /// The setbacks that would hold a run of the head.
-    pub holds: Vec<Hold<'b>>,
     /// The estates that it depends on directly.
     pub upstream: Vec<&'b EstateReference>,
 }
@@ -141,7 +137,6 @@ impl<'b> View<'b> {
 
     pub fn estate(&self, name: &EstateReference) -> Option<EstateView<'b>> {
         let (index, _, estate) = self.board.estates.get_full(name)?;
-        let changes = self.board.carried(index, self.board.clock);
         let inputs = self.rules.waits.order[index].inputs.iter().copied().collect();
         Some(EstateView {
             status: self.estate_status(index),
@@ -150,7 +145,6 @@ impl<'b> View<'b> {
             target: self.board.target(index).commit,
             last_run: estate.last_run.as_ref(),
             runs: estate.runs.iter().map(|run| &run.id).collect(),
-            holds: self.holds(index, &self.rules.setbacks(index, &changes, &[]), &changes),
             upstream: self.names(&inputs),
         })
     }
@@ -169,7 +163,10 @@ impl<'b> View<'b> {
             awaited = self.rules.waits.awaited(index, run, &run.lifted);
             reasons = self.rules.reasons(index, run, &awaited);
         }
-        let holds = self.holds(index, &reasons, &changes);
+        let holds = reasons
+            .iter()
+            .map(|(reason, extent)| Hold { reason: *reason, estates: self.names(&extent.estates) })
+            .collect();
         reasons.remove(&Reason::SkipsStages);
         let without_waits = self.rules.reasons(index, run, &EstateSet::default());
         let mut restores = ValueChanges::new();
@@ -302,21 +299,6 @@ impl<'b> View<'b> {
             reasons: reasons.into_iter().collect(),
             lifted,
         })
-    }
-
-    fn holds(&self, index: EstateIndex, reasons: &Reasons, changes: &[Tick]) -> Vec<Hold<'b>> {
-        let mut causes: BTreeMap<Reason, Vec<Change<'b>>> = BTreeMap::new();
-        for change in changes {
-            for reason in self.rules.setbacks(index, &[*change], &[]).into_keys() {
-                causes.entry(reason).or_default().push(self.change(index, *change));
-            }
-        }
-        let mut holds = Vec::new();
-        for (reason, extent) in reasons {
-            let changes = causes.remove(reason).unwrap_or_default();
-            holds.push(Hold { reason: *reason, estates: self.names(&extent.estates), changes });
-        }
-        holds
     }
 
     pub(super) fn change(&self, index: EstateIndex, change: Tick) -> Change<'b> {

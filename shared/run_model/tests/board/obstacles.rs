@@ -6,9 +6,16 @@ use crate::layout::{Estate, Estates, Layout, reachable};
 use crate::repository::commit_of;
 use run_model::board::{
     Change, EstateStatus, EstateView, Hold, Kind, Outcome, Reason, RunStatus, RunView, Setback,
+    SetbackCause,
 };
 
-pub(crate) fn judge_run(history: &History, estate: Estate, run: &RunView<'_>) -> Verdict {
+/// `causes` are the setbacks that the run's hold names to people.
+pub(crate) fn judge_run(
+    history: &History,
+    estate: Estate,
+    run: &RunView<'_>,
+    causes: &[SetbackCause<'_>],
+) -> Verdict {
     let before = reachable(estate, |later| {
         &history.possible_inputs(later) | &history.layout.in_earlier_stages(later)
     });
@@ -18,7 +25,14 @@ pub(crate) fn judge_run(history: &History, estate: Estate, run: &RunView<'_>) ->
     }
     for hold in &run.holds {
         let finding = format!("a needless hold, {:?}: {estate:?} {hold:?}", hold.reason);
-        require(has_cause(history, estate, &before, run, hold), &finding)?;
+        require(has_cause(history, estate, &before, run, hold, causes), &finding)?;
+    }
+    for cause in causes {
+        let is_hold = |hold: &Hold<'_>| {
+            hold.reason == Reason::Setback(cause.setback) && hold.estates.contains(&cause.estate)
+        };
+        let finding = format!("a named cause holds nothing: {estate:?} {cause:?}");
+        require(run.holds.iter().any(is_hold), &finding)?;
     }
     let is_required = history.layout.needs_approval(estate) && run.kind != Kind::Revert;
     require(
@@ -33,6 +47,7 @@ fn has_cause(
     before: &Estates,
     run: &RunView<'_>,
     hold: &Hold<'_>,
+    causes: &[SetbackCause<'_>],
 ) -> bool {
     let layout = &history.layout;
     let life = &history.lives[&estate];
@@ -76,7 +91,12 @@ fn has_cause(
                 Setback::Failed | Setback::Skipped => staging.contains(other),
                 _ => *other == estate || before.contains(other),
             };
-            is_in_reach && has_happened(history, *other, setback, &hold.changes)
+            let changes: Vec<_> = causes
+                .iter()
+                .filter(|cause| cause.setback == setback && Layout::estate(cause.estate) == *other)
+                .map(|cause| cause.change.clone())
+                .collect();
+            is_in_reach && !changes.is_empty() && has_happened(history, *other, setback, &changes)
         }),
     }
 }

@@ -595,10 +595,13 @@ impl World {
             let name = self.name(estate);
             let shown = view.estate(&name).ok_or("an estate is missing")?;
             let runs: Vec<_> = shown.runs.iter().map(|run| view.run(&name, run).unwrap()).collect();
-            for run in runs.iter().filter(|run| run.status != RunStatus::Applying) {
+            for (id, run) in shown.runs.iter().zip(&runs) {
+                if run.status == RunStatus::Applying {
+                    continue;
+                }
                 // The oracle learns what an apply does only when that has begun.
                 if self.applying.is_empty() {
-                    judge_run(history, estate, run)?;
+                    judge_run(history, estate, run, &view.setbacks(&name, Some(id)))?;
                 }
                 if run.kind == Kind::Full {
                     waits.insert(
