@@ -6,9 +6,9 @@ use super::run_request::estate_of_body;
 use super::starting::started_response;
 use super::{Api, ApiRequest, ApiResponse};
 use engine_model::environment::identifiers::{Principal, RunId};
+use run_control::order;
 use run_model::author::{Author, Retried};
-use run_model::board::{Board, Kind, PushView, View};
-use run_model::carried::pushes;
+use run_model::board::{Board, Kind, View};
 use run_model::deployment::Action;
 use run_model::hold::HoldReason;
 use run_model::ids::derived_id;
@@ -205,13 +205,12 @@ fn refusal(state: &Run, reason: &str) -> ApiError {
 }
 
 fn check_not_outdated(board: &Board, run: &Run) -> Result<(), ApiError> {
-    // A repair of drift leaves out later commits on purpose.
+    // A rollback and a repair of drift leave out later commits on purpose.
     if !run.request.wants_applied_commit
-        && let Some(later) = later_commit(board, run)
+        && run.request.rollback.is_none()
+        && let Some(commit) = run.commit()
+        && let Some(reason) = order::why_outdated(board, &run.estate, &commit.sha)
     {
-        let reason = format!(
-            "the later commit {later} has changed the estate, and may revert this one; use `plumb submit -apply` with the branch"
-        );
         return Err(refusal(run, &reason));
     }
     // The retry would replace the rollback's run.
@@ -228,17 +227,4 @@ fn check_not_outdated(board: &Board, run: &Run) -> Result<(), ApiError> {
         return Err(refusal(run, reason));
     }
     Ok(())
-}
-
-/// The newest unapplied push that is known to have changed the estate since a run's commit.
-fn later_commit(board: &Board, run: &Run) -> Option<String> {
-    let own = board.push_of(&run.estate, &run.commit()?.sha)?;
-    let view = View::new(board);
-    let possible = view.possible_concerns(&run.estate);
-    let lacked = view.lacked(&run.estate);
-    let is_known =
-        |push: &PushView<'_>| view.concerns(&run.estate, push.at) && !possible.contains(push);
-    let later = pushes(&lacked).rfind(|push| push.at > own && is_known(push))?;
-    // A rollback lacks later commits on purpose.
-    run.request.rollback.is_none().then(|| later.commit.to_owned())
 }

@@ -66,7 +66,13 @@ impl Examiner<'_> {
                         Some(stored) if stored.log.since(pushed).is_some() => {
                             stored.log.head().to_owned()
                         }
-                        _ => pushed.to_owned(),
+                        Some(stored) => {
+                            // A host also has no such branch if the token has lost its access.
+                            let old_head = repository.describe(stored.log.head()).await;
+                            old_head.map_err(RepositoryError::from)?;
+                            pushed.to_owned()
+                        }
+                        None => pushed.to_owned(),
                     }
                 }
                 (head, _) => head.map_err(RepositoryError::from)?,

@@ -135,7 +135,8 @@ impl<'a> History<'a> {
             restores: (!run.restores.is_empty()).then(|| released::described(&run.restores)),
             follows_outputs: !run.follows.is_empty()
                 && run.undoes.is_empty()
-                && run.restores.is_empty(),
+                && run.restores.is_empty()
+                && self.view.board().unfinished_rollback(self.name).is_none(),
         }
     }
 

@@ -3,13 +3,13 @@
 use super::client::BoardClient;
 use crate::revisions;
 use run_model::author::Author;
-use run_model::board::{Board, Concern, Kind, News, Request, RequestedCommit, View};
+use run_model::board::{Board, Concern, Kind, News, PushView, Request, RequestedCommit, View};
 use run_model::branch_log::{BranchLog, Delivery};
 use run_model::carried::pushes;
 use run_model::codes::{SUPERSEDED, UNTOUCHED};
 use run_model::kind::RunKind;
 use run_model::origin::{Admission, Origin};
-use run_model::reference::Answer;
+use run_model::reference::{Answer, EstateReference};
 use run_model::run::Run;
 use run_model::source::{Commit, RevisionName, RunSource};
 use run_step::error::StepError;
@@ -53,13 +53,27 @@ pub(crate) async fn admit(
         let pinned = Box::pin(revisions::pin(step, repository, &revision)).await?;
         let branch = Branch::from_commit(&pinned);
         commit = RequestedCommit::Pushed(pinned.sha.clone());
-        // Only the branch's name shows that the host has no push whose webhook is late or lost.
-        let is_head = revision.name == RevisionName::Ref(revision.branch)
-            && board.head(&branch.on_board()).is_some_and(|head| head.commit == pinned.sha);
-        if !is_head {
+        let origin = step.origin()?;
+        let has_webhooks = branch.is_followed(client.deployment);
+        // Naming a commit is a decision against later pushes, even if their webhooks are late.
+        let is_chosen =
+            origin.retried.is_none() && revision.name != RevisionName::Ref(revision.branch);
+        if (is_chosen && has_webhooks)
+            || board.head(&branch.on_board()).is_none_or(|head| head.commit != pinned.sha)
+        {
             let log;
             (*board, log) = client.follow_branch(board.clone(), repository, &branch, None).await?;
-            commit = place(&log, board, &branch, pinned.sha);
+            commit = place(&log, board, &branch, pinned.sha.clone());
+        }
+        // `api` has asked the same, but of a board that may have lacked a push.
+        if has_webhooks
+            && origin.retried.as_ref().is_some_and(|retried| retried.rollback.is_none())
+            && !origin.wants_applied_commit
+            && board.rollback_target(&origin.estate) != Some(&pinned.sha)
+            && let Some(reason) = why_outdated(board, &origin.estate, &pinned.sha)
+        {
+            let line = format!("This run is not retried, because {reason}.");
+            return step.failed(SUPERSEDED, StepOutput::default().line(&line)).await;
         }
     }
     if !is_read_only {
@@ -67,6 +81,19 @@ pub(crate) async fn admit(
         *board = client.submit(&[News::Requested(request(step.origin()?, commit, now))]).await?;
     }
     Ok(Answer::Success { run: step.run.clone() })
+}
+
+/// Why a commit must not be retried: a later push is known to change the estate, which lacks it.
+pub fn why_outdated(board: &Board, estate: &EstateReference, commit: &str) -> Option<String> {
+    let own = board.push_of(estate, commit)?;
+    let view = View::new(board);
+    let possible = view.possible_concerns(estate);
+    let lacked = view.lacked(estate);
+    let is_known = |push: &PushView<'_>| view.concerns(estate, push.at) && !possible.contains(push);
+    let later = pushes(&lacked).rfind(|push| push.at > own && is_known(push))?.commit;
+    Some(format!(
+        "the later commit {later} has changed the estate, and may revert this one; use `plumb submit -apply` with the branch"
+    ))
 }
 
 /// The news of a run that a person has requested.

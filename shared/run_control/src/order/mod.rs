@@ -18,7 +18,7 @@ mod restoring;
 pub(crate) mod settings;
 mod starting;
 
-pub use admitting::{place, request};
+pub use admitting::{place, request, why_outdated};
 pub use check::{ReconcileInvocation, ReconcileRequest};
 pub use client::{BoardClient, OrderError, read_board};
 pub(crate) use graph::declarations;

@@ -174,7 +174,7 @@ impl Service {
         let result = self.invoke(name, subject, function).ok_or(Failure::Retried)?;
         let downtime = self.host.lock().downtime;
         result.map_err(|error| match downtime {
-            Some(Downtime::BadCredentials) => Failure::Unavailable,
+            Some(Downtime::BadCredentials | Downtime::NoAccess) => Failure::Unavailable,
             _ if !error.is_retryable() => panic!("{name} of {subject}: {error}"),
             Some(_) => Failure::Unavailable,
             None => Failure::Retried,

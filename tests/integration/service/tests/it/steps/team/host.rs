@@ -94,6 +94,8 @@ pub(super) enum Downtime {
     RateLimit,
     /// The token has expired.
     BadCredentials,
+    /// The token may no longer see the repository.
+    NoAccess,
 }
 
 pub(super) struct Hosted {
@@ -315,6 +317,7 @@ impl Https for Host {
             (Some(Downtime::RateLimit), _) => response(429, &[("retry-after", "120")], &json!({})),
             (Some(Downtime::ServerError), _) => status(502),
             (Some(Downtime::BadCredentials), _) => status(401),
+            (Some(Downtime::NoAccess), _) => status(404),
             _ if fails => status(502),
             _ if hosted.lacks_commit_in(&request.uri().to_string()) => status(404),
             (None, HostKind::GitHub) => github::respond(&mut hosted, &request, now),

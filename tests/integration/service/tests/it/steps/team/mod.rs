@@ -34,6 +34,7 @@ mod service;
 mod simulation;
 mod skipped_commits;
 mod stopping;
+mod unseen_pushes;
 mod upstream_waits;
 
 use browsing::ShownRollout;

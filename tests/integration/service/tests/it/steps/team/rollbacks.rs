@@ -1,4 +1,4 @@
-//! The rollback of several estates with one request, and of one with a submitted commit.
+//! The rollback of several estates with one request.
 
 use super::git::{GUARDED, OPEN, REVIEWED, sha};
 use super::holds::with_reader;
@@ -91,20 +91,5 @@ fn a_run_with_options_does_not_count_as_the_rollback() {
         team.work();
         let other = team.only_waiting().run.to_string();
         assert_ne!(team.roll_back_all(good)["estates"][0]["run"], other);
-    });
-}
-
-#[test]
-fn submitting_the_applied_commit_keeps_out_a_push_whose_webhook_is_lost() {
-    with_reader(REVIEWED, Stages::default(), |team| {
-        let good = team.head();
-        team.push("ada", "ada", team.changing(&[OPEN], 3));
-        team.submit(PLANNER, OPEN, json!({"commit": sha(good)}));
-        team.work();
-        team.check_branch();
-        assert_eq!((team.waiting(), team.inputs(OPEN)), (vec![], [2, 2]));
-        team.push_own("bob", team.with(OPEN, 1, 4));
-        team.approve_held(OPEN, &[]);
-        assert_eq!(team.inputs(OPEN), [3, 4]);
     });
 }

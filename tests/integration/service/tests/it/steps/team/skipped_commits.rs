@@ -2,7 +2,6 @@
 
 use super::files::{InputLocation, Layout};
 use super::git::{BROKEN, Commit, GUARDED, OPEN, REVIEWED, Tree, sha};
-use super::host::Downtime;
 use super::ordering::{DECLINED, FAILED, ROLLED_BACK, SUPERSEDED};
 use super::rollouts::{TWO_STAGES, scenario};
 use super::{APPROVER, MERGER, PLANNER, Stages, Team};
@@ -130,27 +129,6 @@ fn a_push_that_one_stage_fixes_is_held() {
         team.change("ada", &[GUARDED], 3);
         team.approve_only();
         team.approve_held(OPEN, &[FAILED]);
-        team.check_continued();
-    });
-}
-
-#[test]
-fn a_push_that_meets_an_expired_token_is_held_only_if_one_stage_takes_it_back() {
-    scenario(TWO_STAGES, |team| {
-        let change_unseen = |team: &mut Team, input| {
-            let push = team.push("ada", "ada", team.changing(&[GUARDED, OPEN], input));
-            team.deliver(push);
-            team.host.lock().downtime = Some(Downtime::BadCredentials);
-            team.work();
-            team.host.lock().downtime = None;
-            assert_eq!(team.get("/runs", GUARDED)["runs"][0]["status"], "failed");
-        };
-        change_unseen(team, 3);
-        team.change("ada", &[GUARDED], 2);
-        team.approve_skipped();
-        change_unseen(team, 4);
-        team.change("ada", &[GUARDED, OPEN], 5);
-        team.approve_only();
         team.check_continued();
     });
 }

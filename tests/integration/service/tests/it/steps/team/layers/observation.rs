@@ -126,7 +126,9 @@ impl World {
             (Stage::Begin | Stage::Planned(_), Stage::Fetch | Stage::Plan) if !is_early => {
                 self.oracle.admitted(run);
             }
-            (Stage::Begin, Stage::Report(Outcome::Failed, _)) => self.oracle.failed_unread(run),
+            (Stage::Begin, Stage::Report(Outcome::Failed, _)) if reference.job.is_none() => {
+                self.oracle.failed_unread(run)
+            }
             (Stage::Plan, Stage::Planned(response)) => {
                 self.empty_plans.retain(|other| other.run != reference.run);
                 match response["answer"].as_str() {

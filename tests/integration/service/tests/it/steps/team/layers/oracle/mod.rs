@@ -321,10 +321,13 @@ impl Oracle {
         if run.estate.stage == STAGING {
             self.note_trouble_in_staging(ending);
         }
+        if self.run(run).is_unread {
+            return;
+        }
         if matches!(ending, Ending::Failed | Ending::Declined) {
             self.add_setback(run, ending);
         }
-        if ending == Ending::Failed && run.estate.stage == STAGING && !self.run(run).is_unread {
+        if ending == Ending::Failed && run.estate.stage == STAGING {
             self.object_to_run(run, Reason::Failed);
         }
     }
