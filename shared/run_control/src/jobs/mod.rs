@@ -237,7 +237,7 @@ impl<'a> Jobs<'a> {
                 Task::Apply { digest, .. } => {
                     return Box::pin(self.begin_apply(&job, digest, new_plan)).await;
                 }
-                Task::Report(outcome) => match client.ended_run(&board, &job).await? {
+                Task::Report(outcome) => match client.find(&run.estate, &run.run).await? {
                     Some(state) => {
                         let (outcome, code) = ending::reported(*outcome, &state);
                         let job = Some(job_reference(&job));

@@ -1,6 +1,7 @@
 //! Puts a run that `api` has started on the board.
 
 use super::client::BoardClient;
+use super::pushes::Occasion;
 use crate::revisions;
 use run_model::author::Author;
 use run_model::board::{Board, Concern, Kind, News, PushView, Request, RequestedCommit, View};
@@ -62,14 +63,15 @@ pub(crate) async fn admit(
             || board.head(&branch.on_board()).is_none_or(|head| head.commit != pinned.sha)
         {
             let log;
-            (*board, log) = client.follow_branch(board.clone(), repository, &branch, None).await?;
+            let occasion = Occasion::Request(&origin.estate);
+            (*board, log) =
+                client.follow_branch(board.clone(), repository, &branch, occasion).await?;
             commit = place(&log, board, &branch, pinned.sha.clone());
         }
         // `api` has asked the same, but of a board that may have lacked a push.
         if has_webhooks
             && origin.retried.as_ref().is_some_and(|retried| retried.rollback.is_none())
             && !origin.wants_applied_commit
-            && board.rollback_target(&origin.estate) != Some(&pinned.sha)
             && let Some(reason) = why_outdated(board, &origin.estate, &pinned.sha)
         {
             let line = format!("This run is not retried, because {reason}.");
@@ -85,6 +87,9 @@ pub(crate) async fn admit(
 
 /// Why a commit must not be retried: a later push is known to change the estate, which lacks it.
 pub fn why_outdated(board: &Board, estate: &EstateReference, commit: &str) -> Option<String> {
+    if board.rollback_target(estate) == Some(commit) {
+        return None;
+    }
     let own = board.push_of(estate, commit)?;
     let view = View::new(board);
     let possible = view.possible_concerns(estate);
@@ -151,7 +156,7 @@ pub(crate) async fn note_push(
     }
     let repository = &*repositories.open(&commit.repository).await?;
     let (mut board, log) =
-        client.follow_branch(board, repository, &branch, Some(&commit.sha)).await?;
+        client.follow_branch(board, repository, &branch, Occasion::Push(&commit.sha)).await?;
     if let Some(head) = board.head(&branch.on_board())
         && head.count == 1
         && head.commit == commit.sha

@@ -6,12 +6,11 @@
 use super::client::BoardClient;
 use engine_model::environment::identifiers::RunId;
 use run_model::author::Author;
-use run_model::board::{self, Board, Change, Job, JobId, RunView, View};
-use run_model::ids::run_of;
+use run_model::board::{self, Change, RunView, View};
 use run_model::kind::RunKind;
 use run_model::order::{Cause, Reason, Rollout, UpstreamRun};
 use run_model::origin::Origin;
-use run_model::reference::{EstateReference, Mode};
+use run_model::reference::EstateReference;
 use run_model::released;
 use run_model::run::Run;
 use run_model::run_changes::RunChanges;
@@ -37,39 +36,6 @@ impl BoardClient<'_> {
         let Some(origin) = Box::pin(self.origin_of(view, estate, id, &open)).await? else {
             return Ok(None);
         };
-        let (state, _) = self.states.begin_run(origin).await?;
-        self.states.verify(state).await.map(Some)
-    }
-
-    /// Reads a run that is to be reported. One that has ended before it was recorded is recorded
-    /// only if a late webhook would name it, because that could not start its execution again.
-    pub(crate) async fn ended_run(
-        &self,
-        board: &Board,
-        job: &Job,
-    ) -> Result<Option<Run>, RunStateError> {
-        let JobId { estate, run: id, .. } = &job.id;
-        if let Some(run) = self.find(estate, id).await? {
-            return Ok(Some(run));
-        }
-        let branch = Branch::from_settings(self.deployment, estate);
-        let Some((branch, sha)) = branch.zip(job.commit.clone()) else { return Ok(None) };
-        let commit = branch.commit(sha);
-        let is_before = |head: &&str| run_of(&commit, estate, Mode::Deploy, Some(head)) == *id;
-        let Some(before) = board.heads(&branch.on_board()).rfind(is_before) else {
-            return Ok(None);
-        };
-        let origin = self.states.new_origin(&NewRun {
-            run: id.clone(),
-            estate: estate.clone(),
-            kind: RunKind::Push,
-            source: RunSource::Commit(commit.clone()),
-            before: Some(before.to_owned()),
-            author: Author::Schedule,
-            authors: BTreeSet::new(),
-            bundle: None,
-            plan: None,
-        });
         let (state, _) = self.states.begin_run(origin).await?;
         self.states.verify(state).await.map(Some)
     }

@@ -24,15 +24,30 @@ const ATTEMPTS: u32 = 8;
 
 type Records = BTreeMap<EstateReference, EstateRecord>;
 
+/// Why a branch is examined.
+#[derive(Clone, Copy)]
+pub(crate) enum Occasion<'a> {
+    Check,
+    /// A webhook has announced this commit. See [`Examiner::update`].
+    Push(&'a str),
+    /// A run is requested for this estate, and may supersede the run of a new push at once.
+    Request(&'a EstateReference),
+}
+
 impl BoardClient<'_> {
-    /// Examines a branch, and notes its new pushes. See [`Examiner::update`] for `pushed`.
+    /// Examines a branch, and notes its new pushes.
     pub(crate) async fn follow_branch(
         &self,
         board: Board,
         repository: &dyn Repository,
         branch: &Branch,
-        pushed: Option<&str>,
+        occasion: Occasion<'_>,
     ) -> Result<(Board, BranchLog), StepError> {
+        let (pushed, requested) = match occasion {
+            Occasion::Check => (None, None),
+            Occasion::Push(commit) => (Some(commit), None),
+            Occasion::Request(estate) => (None, Some(estate)),
+        };
         let limits = SizeLimits::for_function(self.environment);
         let examiner = Examiner { states: self.states, repository, branch, limits };
         let mut log = Box::pin(examiner.update(pushed)).await?;
@@ -41,21 +56,23 @@ impl BoardClient<'_> {
         {
             log = Box::pin(examiner.extend(&log, &head.commit, |_| true)).await?;
         }
-        Ok(Box::pin(self.note_log(board, branch, log)).await?)
+        Ok(Box::pin(self.note_log(board, branch, log, requested)).await?)
     }
 
-    /// Notes the pushes of a log that was read after the board.
+    /// Notes the pushes of a log that was read after the board. The run of the `requested` estate
+    /// does not get its webhook's ID: it may end unrecorded, and a late webhook could not start an
+    /// execution of that name again.
     pub async fn note_log(
         &self,
         mut board: Board,
         branch: &Branch,
         mut log: BranchLog,
+        requested: Option<&EstateReference>,
     ) -> Result<(Board, BranchLog), OrderError> {
         for _ in 0..ATTEMPTS {
-            let pushes = self.new_pushes(&board, branch, &log).await?;
-            if pushes.is_empty() {
-                return Ok((board, log));
-            }
+            let mut pushes = self.new_pushes(&board, branch, &log).await?;
+            let Some(last) = pushes.last_mut() else { return Ok((board, log)) };
+            last.runs.retain(|estate, _| Some(estate) != requested);
             let news: Vec<News> = pushes.into_iter().map(News::Pushed).collect();
             board = self.submit(&news).await?;
             if board.head(&branch.on_board()).is_some_and(|head| head.commit == log.head()) {

@@ -2,9 +2,11 @@
 
 use super::git::{GUARDED, OPEN, sha};
 use super::host::Downtime;
+use super::machine::Stage;
 use super::ordering::SUPERSEDED;
 use super::rollouts::{TWO_STAGES, scenario};
 use super::{MERGER, PLANNER, Stages, Team};
+use run_model::reference::Outcome;
 use serde_json::{Value, json};
 
 impl Team {
@@ -38,6 +40,25 @@ fn submitting_the_applied_commit_keeps_out_a_push_whose_webhook_is_late() {
         team.push_own("bob", team.with(OPEN, 1, 4));
         team.approve_held(OPEN, &[]);
         assert_eq!(team.inputs(OPEN), [3, 4]);
+    });
+}
+
+#[test]
+fn a_submit_that_keeps_a_push_out_can_be_retried() {
+    scenario(Stages::default(), |team| {
+        let good = team.head();
+        team.push("ada", "ada", team.changing(&[OPEN], 3));
+        team.submit(PLANNER, OPEN, json!({"commit": sha(good)}));
+        while team.machine.at(&Stage::Fetch).is_empty() {
+            assert!(team.step(), "the run has not come to its fetch");
+        }
+        let run = team.machine.at(&Stage::Fetch).remove(0);
+        team.machine.move_to(&run, Stage::Report(Outcome::Failed, Some("source".to_owned())));
+        team.work();
+        team.retry(&run, PLANNER);
+        team.work();
+        assert_eq!(team.listed_runs(OPEN)[0]["status"], "nothing_to_do");
+        assert_eq!(team.inputs(OPEN), [2, 2]);
     });
 }
 
