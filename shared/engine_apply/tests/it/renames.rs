@@ -11,8 +11,8 @@ use providers::builtin::BuiltinProvider;
 use providers::{
     ApplyResourceRequest, ApplyResourceResponse, IdentityAttribute, IdentitySchema,
     ImportResourceRequest, ImportResourceResponse, ImportedResource, PlanResourceRequest,
-    PlanResourceResponse, ProviderSchema, ReadResourceRequest, ReadResourceResponse, Response,
-    TypedSchema,
+    PlanResourceResponse, ProviderDiagnostic, ProviderSchema, ReadResourceRequest,
+    ReadResourceResponse, Response, TypedSchema,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -73,6 +73,7 @@ fn with_chosen(object: &Value, chosen: Value) -> Value {
 struct Objects {
     names: BTreeSet<String>,
     deletions: usize,
+    refuses_deletes: bool,
 }
 
 #[derive(Clone, Default)]
@@ -140,6 +141,9 @@ impl Cloud {
                 tokio::task::yield_now().await;
             }
             let mut objects = self.0.lock().unwrap();
+            if objects.refuses_deletes {
+                return Ok(Response::failed(ProviderDiagnostic::error("In use", name)));
+            }
             objects.names.remove(&name);
             objects.deletions += 1;
         } else if request.prior_state.is_null() {
@@ -298,24 +302,35 @@ fn printed_blocks(message: &Diagnostic) -> String {
     lines.map(|line| format!("{line}\n")).collect()
 }
 
-async fn check(before: &Commit, after: &Commit) {
+async fn try_apply(estate: &TestEstate, text: &str) -> Diagnostics {
+    let files = [("main.tf", text)];
+    let (configuration, plan, diagnostics) = estate.plan_in(&files, &[], PlanMode::Normal).await;
+    if diagnostics.has_errors() {
+        return diagnostics;
+    }
+    estate.apply_plan(&files, &configuration, plan).await.1
+}
+
+/// Applies `before`, then `failing` while the cloud refuses to delete, and then `after`.
+async fn check(before: &Commit, failing: Option<&Commit>, after: &Commit) {
     let cloud = Cloud::default();
     let estate = cloud.estate();
     estate.apply(&before.text()).await;
+    if let Some(failing) = failing {
+        cloud.0.lock().unwrap().refuses_deletes = true;
+        try_apply(&estate, &failing.text()).await;
+        cloud.0.lock().unwrap().refuses_deletes = false;
+    }
     let old = before.addresses();
     let mut staying = after.addresses();
     staying.retain(|name, address| old.get(name).is_none_or(|old| old == address));
+    let may_refuse = staying.len() < after.names.len() || failing.is_some() && after.creates_first;
 
     let mut text = after.text();
     for round in 0.. {
-        let files = [("main.tf", text.as_str())];
-        let (configuration, plan, mut diagnostics) =
-            estate.plan_in(&files, &[], PlanMode::Normal).await;
-        if !diagnostics.has_errors() {
-            diagnostics = estate.apply_plan(&files, &configuration, plan).await.1;
-        }
+        let diagnostics = try_apply(&estate, &text).await;
         let Some(refusal) = refusal(&diagnostics) else { break };
-        assert!(staying.len() < after.names.len(), "no object changes its address: {refusal:?}");
+        assert!(may_refuse, "no object changes its address: {refusal:?}");
         assert!(round < 3, "the advice did not help: {refusal:?}");
         if refusal.detail.contains("moved {") {
             text += &printed_blocks(refusal);
@@ -340,8 +355,23 @@ proptest! {
         let keeps_one = after.addresses().iter().any(|(name, new)| old.get(name) == Some(new));
         prop_assume!(!(keeps_one && after.creates_first && after.variation == Variation::UnknownNames));
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        runtime.block_on(Box::pin(check(&before, &after)));
+        for (failing, last) in [(None, &after), (Some(&after), &after), (Some(&after), &before)] {
+            runtime.block_on(Box::pin(check(&before, failing, last)));
+        }
     }
+}
+
+#[tokio::test]
+async fn a_deposed_object_is_not_created_again_before_its_delete() {
+    let commit = |names| Commit {
+        creates_first: true,
+        has_user: true,
+        ..Commit::new(LISTED, "x", Repetition::Count, names)
+    };
+    let before = commit(&["b"]);
+    let shifted = Commit { variation: Variation::UnknownNames, ..commit(&["d", "b"]) };
+    check(&before, None, &shifted).await;
+    check(&before, Some(&commit(&["d"])), &before).await;
 }
 
 #[tokio::test]

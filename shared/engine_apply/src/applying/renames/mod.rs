@@ -69,9 +69,9 @@ pub(super) fn check(context: &EvalContext, plan: &Plan, graph: &Graph<Vertex>) -
         };
         list.push((&from.address, &to.address));
     }
-    refused_shifts.extend(overwritten_by_name(context, plan, graph, &deleted_last));
+    refused_shifts.extend(overwritten(plan, graph, &deleted_last, |to| name_key(context, to)));
 
-    let mut diagnostics = Vec::new();
+    let mut diagnostics = Vec::from_iter(check_deposed(context, plan, graph));
     if !refused_moves.is_empty() {
         diagnostics.push(refuse_moves(&refused_moves));
     }
@@ -102,25 +102,46 @@ pub(super) fn check(context: &EvalContext, plan: &Plan, graph: &Graph<Vertex>) -
     diagnostics
 }
 
-/// The objects that are deleted only after the create of another with their name. An optional
-/// argument may differ, such as a file's permissions.
-fn overwritten_by_name<'a>(
-    context: &EvalContext,
+/// Refuses a plan that creates an object again while it is still deposed.
+fn check_deposed(context: &EvalContext, plan: &Plan, graph: &Graph<Vertex>) -> Option<Diagnostic> {
+    let deposed =
+        Vec::from_iter(plan.effective_changes().filter(|change| change.deposed.is_some()));
+    let mut pairs = overwritten(plan, graph, &deposed, |to| whole_key(context, to));
+    pairs.extend(overwritten(plan, graph, &deposed, |to| name_key(context, to)));
+    pairs.sort();
+    pairs.dedup();
+    let describe = |(from, to): &Pair<'_>| format!("\n  - {to} is the deposed object of {from}");
+    (!pairs.is_empty()).then(|| {
+        Diagnostic::error(
+            "A deposed object is created again before its delete",
+            format!(
+                "An unfinished replacement has left an object with the same name or key as a new \
+                 one. The create would fail, or overwrite the object that the delete then \
+                 removes:{}\n\nUse two applies: first one without the new object, which deletes \
+                 the deposed one, and then this one.",
+                listed(&pairs, usize::MAX, describe)
+            ),
+        )
+    })
+}
+
+/// The objects that are deleted only after the create of another with their key.
+fn overwritten<'a>(
     plan: &'a Plan,
     graph: &Graph<Vertex>,
     deleted_last: &[&'a ResourceInstanceChange],
+    key_of: impl Fn(&ResourceInstanceChange) -> Option<(Key, Certainty)>,
 ) -> Vec<Pair<'a>> {
     let mut pairs = Vec::new();
     if deleted_last.is_empty() {
         return pairs;
     }
-    let mut creates =
-        creates_by_key(plan, |change| Some((scoped_name(context, change)?, Certainty::Likely)));
+    let mut creates = creates_by_key(plan, key_of);
     for &from in deleted_last {
-        if let Some((to, _)) = take_successor(&mut creates, from)
+        if let Some((to, certainty)) = take_successor(&mut creates, from)
             && to.action.creates()
             && !is_deleted_first(graph, from, to)
-            && !is_rotation(plan, to)
+            && !(certainty == Certainty::Likely && is_rotation(plan, to))
         {
             pairs.push((&from.address, &to.address));
         }
@@ -167,6 +188,11 @@ pub(super) fn check_untargeted(context: &EvalContext, plan: &Plan) -> Option<Dia
 fn whole_key(context: &EvalContext, change: &ResourceInstanceChange) -> Option<(Key, Certainty)> {
     key_with_certainty(context, change, &change.after)
         .or_else(|| Some((nameless_key(context, change)?, Certainty::Likely)))
+}
+
+/// A key that leaves out optional arguments, such as a file's permissions.
+fn name_key(context: &EvalContext, change: &ResourceInstanceChange) -> Option<(Key, Certainty)> {
+    Some((scoped_name(context, change)?, Certainty::Likely))
 }
 
 /// Whether a new object without a name has a string in its nested blocks that the old one lacks, as
@@ -254,7 +280,8 @@ fn is_deleted_first(
 ) -> bool {
     // An apply with targets may skip the create.
     let Some(create) = graph.id(&Vertex::Change(to.address.clone())) else { return true };
-    let object = (from.action == Action::CreateThenDelete).then(placeholder_key);
+    let replaced = (from.action == Action::CreateThenDelete).then(placeholder_key);
+    let object = replaced.or_else(|| from.deposed.clone());
     let Some(deletion) = graph.id(&Vertex::Destroy(from.address.clone(), object)) else {
         return false;
     };

@@ -68,9 +68,8 @@ fn group(context: &EvalContext, changes: &Changes<'_>) -> Vec<Namesakes> {
     groups.filter(|group| !group.deleted.is_empty()).collect()
 }
 
-/// Whether a change deletes its current object under `create_before_destroy`.
+/// Whether a change deletes an object under `create_before_destroy`, as for every deposed one.
 pub(in crate::applying) fn is_deleted_last(change: &ResourceInstanceChange) -> bool {
-    change.deposed.is_none()
-        && (change.action == Action::CreateThenDelete
-            || change.action == Action::Delete && change.create_before_destroy)
+    change.action == Action::CreateThenDelete
+        || change.action == Action::Delete && change.create_before_destroy
 }
