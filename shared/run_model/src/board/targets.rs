@@ -209,7 +209,9 @@ pub(super) fn aim(
     } else {
         !later.is_empty() && !brings_push
     };
-    if is_rollback && !values.is_empty() {
+    // A retry at the commit of a rollback keeps the releases that have followed it.
+    let keeps_values = !wants_rollback && estate.pin.as_ref() == Some(&run.position);
+    if is_rollback && !keeps_values && !values.is_empty() {
         restore_values(board, index, run.position.push, values, change);
     }
     let estate = &mut board.estates[index];

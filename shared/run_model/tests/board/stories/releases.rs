@@ -338,6 +338,18 @@ fn a_release_to_an_estate_that_is_rolled_back_needs_a_person_and_keeps_its_commi
 }
 
 #[test]
+fn requesting_the_commit_of_a_rollback_again_keeps_a_later_release() {
+    let mut story = Story::new(&[]);
+    story.push(&new_version(2));
+    story.request(&[ProdApp], FIRST, Kind::Full);
+    story.finish();
+    story.release(&[ProdApp], 1);
+    story.request(&[ProdApp], FIRST, Kind::Full);
+    story.finish();
+    assert_eq!((story.images()[1], story.version(ProdApp)), (Some(1), 1));
+}
+
+#[test]
 fn old_releases_are_joined_and_keep_their_values() {
     let mut story = Story::new(&[]);
     story.0.release(&APPS, [("size".to_owned(), Some("large".to_owned()))].into());
