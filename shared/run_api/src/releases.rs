@@ -100,7 +100,7 @@ impl Releases<'_> {
             estates.iter().filter_map(|estate| Branch::from_settings(&api.deployment, estate));
         for branch in branches.collect::<BTreeSet<_>>() {
             if let Some(log) = api.states.branch_log(&branch).await? {
-                board = client.note_log(board, &branch, log, None).await?.0;
+                board = client.note_log(board, &branch, log).await?.0;
             }
         }
         let mut runs = BTreeMap::new();

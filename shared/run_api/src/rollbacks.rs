@@ -92,7 +92,7 @@ impl Rollbacks<'_> {
         let client = api.client(format!("rollback {submission}"));
         let mut history = self.history(commit, estates, client.open().await?).await?;
         for (branch, log) in &history.logs {
-            history.board = client.note_log(history.board, branch, log.clone(), None).await?.0;
+            history.board = client.note_log(history.board, branch, log.clone()).await?.0;
         }
         let mut view = self.view(&history).await?;
         if skip_commands {

@@ -208,6 +208,14 @@ impl BranchLog {
         self.deliveries.iter().find(|delivery| delivery.after == commit)?.before.as_deref()
     }
 
+    /// The pushers and authors that webhooks have named for the push of a commit.
+    pub fn people_of(&self, commit: &str) -> BTreeSet<String> {
+        let deliveries = self.deliveries.iter().filter(|delivery| delivery.after == commit);
+        let people =
+            deliveries.flat_map(|delivery| delivery.authors.iter().chain([&delivery.pusher]));
+        people.cloned().collect()
+    }
+
     /// Whether a host that reports this head may only lag: the branch has gone past it, and no
     /// webhook has reported a reset to it.
     pub fn may_be_ahead_of(&self, head: &str) -> bool {

@@ -1,7 +1,6 @@
 //! Puts a run that `api` has started on the board.
 
 use super::client::BoardClient;
-use super::pushes::Occasion;
 use crate::revisions;
 use run_model::author::Author;
 use run_model::board::{Board, Concern, Kind, News, PushView, Request, RequestedCommit, View};
@@ -63,9 +62,7 @@ pub(crate) async fn admit(
             || board.head(&branch.on_board()).is_none_or(|head| head.commit != pinned.sha)
         {
             let log;
-            let occasion = Occasion::Request(&origin.estate);
-            (*board, log) =
-                client.follow_branch(board.clone(), repository, &branch, occasion).await?;
+            (*board, log) = client.follow_branch(board.clone(), repository, &branch, None).await?;
             commit = place(&log, board, &branch, pinned.sha.clone());
         }
         // `api` has asked the same, but of a board that may have lacked a push.
@@ -87,11 +84,11 @@ pub(crate) async fn admit(
 
 /// Why a commit must not be retried: a later push is known to change the estate, which lacks it.
 pub fn why_outdated(board: &Board, estate: &EstateReference, commit: &str) -> Option<String> {
-    if board.rollback_target(estate) == Some(commit) {
+    let view = View::new(board);
+    if view.estate(estate)?.target.as_deref() == Some(commit) {
         return None;
     }
     let own = board.push_of(estate, commit)?;
-    let view = View::new(board);
     let possible = view.possible_concerns(estate);
     let lacked = view.lacked(estate);
     let is_known = |push: &PushView<'_>| view.concerns(estate, push.at) && !possible.contains(push);
@@ -156,7 +153,7 @@ pub(crate) async fn note_push(
     }
     let repository = &*repositories.open(&commit.repository).await?;
     let (mut board, log) =
-        client.follow_branch(board, repository, &branch, Occasion::Push(&commit.sha)).await?;
+        client.follow_branch(board, repository, &branch, Some(&commit.sha)).await?;
     if let Some(head) = board.head(&branch.on_board())
         && head.count == 1
         && head.commit == commit.sha

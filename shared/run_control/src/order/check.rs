@@ -3,7 +3,6 @@
 
 use super::PARALLELISM;
 use super::client::BoardClient;
-use super::pushes::Occasion;
 use engine_model::environment::identifiers::RunId;
 use futures::stream::{StreamExt, TryStreamExt, iter};
 use run_model::board::{Board, ChangedOutputs, CommitStatus, Job, News, Outcome, Task, View};
@@ -83,8 +82,7 @@ impl BoardClient<'_> {
         branch: &Branch,
     ) -> Result<(), StepError> {
         let repository = &*repositories.open(&branch.repository).await?;
-        let (board, log) =
-            self.follow_branch(board.clone(), repository, branch, Occasion::Check).await?;
+        let (board, log) = self.follow_branch(board.clone(), repository, branch, None).await?;
         // The log keeps the pushes that an estate lacks, because it has their authors.
         let view = View::new(&board);
         let lacked: Vec<_> =

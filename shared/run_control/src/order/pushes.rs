@@ -16,6 +16,7 @@ use run_model::status::Status;
 use run_step::error::StepError;
 use run_store::history::branch::{Branch, follower};
 use run_store::states::RunStateError;
+use run_store::tally::TallyId;
 use std::collections::{BTreeMap, BTreeSet};
 use vcs::repository::Repository;
 
@@ -24,30 +25,22 @@ const ATTEMPTS: u32 = 8;
 
 type Records = BTreeMap<EstateReference, EstateRecord>;
 
-/// Why a branch is examined.
-#[derive(Clone, Copy)]
-pub(crate) enum Occasion<'a> {
-    Check,
-    /// A webhook has announced this commit. See [`Examiner::update`].
-    Push(&'a str),
-    /// A run is requested for this estate, and may supersede the run of a new push at once.
-    Request(&'a EstateReference),
+/// The ID of a run that has not begun.
+struct UnusedId {
+    estate: EstateReference,
+    run: RunId,
+    is_recorded: bool,
 }
 
 impl BoardClient<'_> {
-    /// Examines a branch, and notes its new pushes.
+    /// Examines a branch, and notes its new pushes. See [`Examiner::update`] for `pushed`.
     pub(crate) async fn follow_branch(
         &self,
         board: Board,
         repository: &dyn Repository,
         branch: &Branch,
-        occasion: Occasion<'_>,
+        pushed: Option<&str>,
     ) -> Result<(Board, BranchLog), StepError> {
-        let (pushed, requested) = match occasion {
-            Occasion::Check => (None, None),
-            Occasion::Push(commit) => (Some(commit), None),
-            Occasion::Request(estate) => (None, Some(estate)),
-        };
         let limits = SizeLimits::for_function(self.environment);
         let examiner = Examiner { states: self.states, repository, branch, limits };
         let mut log = Box::pin(examiner.update(pushed)).await?;
@@ -56,23 +49,21 @@ impl BoardClient<'_> {
         {
             log = Box::pin(examiner.extend(&log, &head.commit, |_| true)).await?;
         }
-        Ok(Box::pin(self.note_log(board, branch, log, requested)).await?)
+        Ok(Box::pin(self.note_log(board, branch, log)).await?)
     }
 
-    /// Notes the pushes of a log that was read after the board. The run of the `requested` estate
-    /// does not get its webhook's ID: it may end unrecorded, and a late webhook could not start an
-    /// execution of that name again.
+    /// Notes the pushes of a log that was read after the board.
     pub async fn note_log(
         &self,
         mut board: Board,
         branch: &Branch,
         mut log: BranchLog,
-        requested: Option<&EstateReference>,
     ) -> Result<(Board, BranchLog), OrderError> {
         for _ in 0..ATTEMPTS {
-            let mut pushes = self.new_pushes(&board, branch, &log).await?;
-            let Some(last) = pushes.last_mut() else { return Ok((board, log)) };
-            last.runs.retain(|estate, _| Some(estate) != requested);
+            let pushes = self.new_pushes(&board, branch, &log).await?;
+            if pushes.is_empty() {
+                return Ok((board, log));
+            }
             let news: Vec<News> = pushes.into_iter().map(News::Pushed).collect();
             board = self.submit(&news).await?;
             if board.head(&branch.on_board()).is_some_and(|head| head.commit == log.head()) {
@@ -94,14 +85,16 @@ impl BoardClient<'_> {
     ) -> Result<Board, OrderError> {
         let branch = Branch::from_commit(commit);
         let estates = branch.estates(self.deployment);
-        let push = PushNews {
+        let mut push = PushNews {
             branch: branch.on_board(),
             before: Some(head),
             commit: commit.sha.clone(),
             movement: Movement::Forward,
             concerns: BTreeMap::new(),
-            runs: self.unused_ids(estates.iter(), commit, before).await?,
+            runs: BTreeMap::new(),
+            unrecorded: BTreeSet::new(),
         };
+        self.name_runs(&mut push, estates.iter(), commit, before).await?;
         self.submit(&[News::Pushed(push)]).await
     }
 
@@ -159,29 +152,44 @@ impl BoardClient<'_> {
                 movement: movement(push, &mut heads),
                 concerns,
                 runs: BTreeMap::new(),
+                unrecorded: BTreeSet::new(),
             });
             heads.push(last.after.clone());
         }
-        // All runs are of the head, and have the IDs that its webhook gives them.
+        // All runs are of the head.
         if has_webhooks && let Some(last) = pushes.last_mut() {
             let commit = branch.commit(head.commit);
-            last.runs =
-                self.unused_ids(concerned.into_iter(), &commit, last_before.as_deref()).await?;
+            self.name_runs(last, concerned.into_iter(), &commit, last_before.as_deref()).await?;
         }
         Ok(pushes)
     }
 
-    async fn unused_ids(
+    /// Gives the runs of a push the IDs that its webhook gives them.
+    async fn name_runs(
         &self,
+        push: &mut PushNews,
         estates: impl Iterator<Item = &EstateReference>,
         commit: &Commit,
         before: Option<&str>,
-    ) -> Result<BTreeMap<EstateReference, RunId>, RunStateError> {
+    ) -> Result<(), RunStateError> {
         let mut reads = Vec::new();
         for estate in estates {
             reads.push(self.unused_id(estate, run_of(commit, estate, Mode::Deploy, before)));
         }
-        iter(reads).buffer_unordered(PARALLELISM).try_collect().await
+        let ids: Vec<UnusedId> = iter(reads).buffer_unordered(PARALLELISM).try_collect().await?;
+        for UnusedId { estate, run, is_recorded } in ids {
+            if !is_recorded {
+                push.unrecorded.insert(estate.clone());
+            }
+            push.runs.insert(estate, run);
+        }
+        let settings = self.deployment.repositories.get(&commit.repository);
+        // Without this list, which a webhook writes, a commit gets no combined status.
+        if !push.unrecorded.is_empty() && settings.is_some_and(|table| table.combined_status) {
+            let tally = TallyId::for_commit(commit, Mode::Deploy);
+            self.states.expect_runs(&tally, commit, &[]).await?;
+        }
+        Ok(())
     }
 
     /// A branch can make the same move twice.
@@ -189,14 +197,16 @@ impl BoardClient<'_> {
         &self,
         estate: &EstateReference,
         mut run: RunId,
-    ) -> Result<(EstateReference, RunId), RunStateError> {
-        loop {
+    ) -> Result<UnusedId, RunStateError> {
+        let is_recorded = loop {
             match self.states.stored_run(estate, &run).await {
                 Ok(state) if state.status() != Status::Requested => run = repetition_of(&run),
-                Ok(_) | Err(RunStateError::Absent { .. }) => return Ok((estate.clone(), run)),
+                Ok(_) => break true,
+                Err(RunStateError::Absent { .. }) => break false,
                 Err(error) => return Err(error),
             }
-        }
+        };
+        Ok(UnusedId { estate: estate.clone(), run, is_recorded })
     }
 }
 
@@ -220,6 +230,7 @@ fn start(branch: &Branch, log: &BranchLog, records: &Records) -> PushNews {
         movement: Movement::Start,
         concerns,
         runs: BTreeMap::new(),
+        unrecorded: BTreeSet::new(),
     }
 }
 

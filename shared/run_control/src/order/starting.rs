@@ -356,7 +356,7 @@ impl Starter<'_> {
             let branch = Branch::from_commit(&request.commit);
             let board = client.open().await?;
             if let Some(log) = self.states.branch_log(&branch).await? {
-                Box::pin(client.note_log(board, &branch, log, None)).await?;
+                Box::pin(client.note_log(board, &branch, log)).await?;
             }
         }
         self.start::<StepError>(&begun, missed).await?;

@@ -5,7 +5,7 @@ use super::estate_set::EstateIndex;
 use super::facts::{Board, Phase, Run, RunIndex};
 use super::holds::Rules;
 use super::jobs::execution;
-use super::news::{ChangedOutputs, JobId, News};
+use super::news::{ChangedOutputs, JobId, News, PushNews};
 use super::next::{Action, Step, next};
 use super::order::Order;
 use super::planning::{
@@ -27,7 +27,7 @@ impl Board {
     /// no longer needed. If all news is outdated, the board stays as it is.
     pub fn decide<'n>(&mut self, news: impl IntoIterator<Item = &'n News>) {
         let order = Order::new(self);
-        let mut decision = Decision { board: self, order, run_ids: BTreeMap::new() };
+        let mut decision = Decision { board: self, order, pushes: BTreeMap::new() };
         for piece in news {
             decision.note(piece);
         }
@@ -41,16 +41,16 @@ impl Board {
     }
 }
 
-struct Decision<'b> {
+struct Decision<'b, 'n> {
     board: &'b mut Board,
     /// Dependencies that the news adds count only once all of it is noted.
     order: Order,
-    /// The IDs that a push has brought, each with its commit.
-    run_ids: BTreeMap<EstateReference, (RunId, String)>,
+    /// The push that has brought an ID for each estate's run.
+    pushes: BTreeMap<&'n EstateReference, &'n PushNews>,
 }
 
-impl Decision<'_> {
-    fn note(&mut self, news: &News) {
+impl<'n> Decision<'_, 'n> {
+    fn note(&mut self, news: &'n News) {
         let board = &mut *self.board;
         match news {
             News::Configured(settings) => {
@@ -61,9 +61,7 @@ impl Decision<'_> {
             }
             News::Pushed(push) => {
                 if note_push(board, push) {
-                    for (estate, run) in &push.runs {
-                        self.run_ids.insert(estate.clone(), (run.clone(), push.commit.clone()));
-                    }
+                    self.pushes.extend(push.runs.keys().map(|estate| (estate, push)));
                 }
             }
             News::Declared { branch, head, settings_version, depends_on } => {
@@ -179,11 +177,16 @@ impl Decision<'_> {
         };
         let number = self.board.tick();
         let name = &self.board.estates.keys()[estate];
-        let id = match self.run_ids.remove(name) {
-            Some((id, pushed)) if pushed == *commit => id,
-            _ => derived_id(&["board", name.0.as_str(), commit, &number.0.to_string()]),
+        let push = self.pushes.remove(name).filter(|push| push.commit == *commit);
+        let id = match push.and_then(|push| push.runs.get(name)) {
+            Some(id) => id.clone(),
+            None => derived_id(&["board", name.0.as_str(), commit, &number.0.to_string()]),
         };
-        self.board.estates[estate].runs.push(Run::new(id, number, cause, Kind::Full, position));
+        let mut run = Run::new(id, number, cause, Kind::Full, position);
+        if push.is_some_and(|push| push.unrecorded.contains(name)) {
+            run.execution = None;
+        }
+        self.board.estates[estate].runs.push(run);
     }
 
     fn advance(&mut self, at: RunIndex, step: Step) {

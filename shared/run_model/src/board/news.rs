@@ -138,6 +138,10 @@ pub struct PushNews {
     pub concerns: BTreeMap<EstateReference, Concern>,
     /// Unused IDs for the runs that start at once. Other runs get derived ones.
     pub runs: BTreeMap<EstateReference, RunId>,
+    /// The estates whose run in `runs` no webhook has recorded yet. One may still do so, and start
+    /// the execution that has the run's ID as its name. So the board must not use that name.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub unrecorded: BTreeSet<EstateReference>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -71,6 +71,7 @@ impl Deployment {
             movement: Movement::Forward,
             concerns,
             runs: BTreeMap::new(),
+            unrecorded: [].into(),
         })
     }
 

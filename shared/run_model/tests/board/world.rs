@@ -244,7 +244,10 @@ impl World {
             None => Movement::Forward,
         };
         let branch = self.history.layout.branch(snapshot.branch);
-        PushNews { branch, before, commit: hash(commit), movement, concerns, runs }
+        // Every third push is noted before its webhook.
+        let unrecorded =
+            if commit.is_multiple_of(3) { runs.keys().cloned().collect() } else { [].into() };
+        PushNews { branch, before, commit: hash(commit), movement, concerns, runs, unrecorded }
     }
 
     /// Notes all or some of the inbox, in any order.

@@ -328,6 +328,7 @@ fn the_first_submitted_runs_of_a_deployment_keep_their_order() {
         movement: Movement::Start,
         concerns: BTreeMap::new(),
         runs: BTreeMap::new(),
+        unrecorded: [].into(),
     }));
     world.fold().unwrap();
     for estate in APPS {

@@ -53,6 +53,7 @@ pub(super) fn push(number: u64, estates: usize) -> News {
         movement: Movement::Forward,
         concerns: (0..estates).map(|number| (estate(number), Concern::Known)).collect(),
         runs: BTreeMap::new(),
+        unrecorded: [].into(),
     })
 }
 

@@ -118,12 +118,21 @@ impl BoardWriter<'_> {
                 movement: Movement::Start,
                 concerns: concerns.keys().map(|name| (name.clone(), Concern::Unrelated)).collect(),
                 runs: BTreeMap::new(),
+                unrecorded: [].into(),
             };
             board = self.submit(&[News::Pushed(start)]).await;
         }
         let before = board.head(&branch);
         let commit = commit.sha.clone();
-        let push = PushNews { branch, before, commit, movement: Movement::Forward, concerns, runs };
+        let push = PushNews {
+            branch,
+            before,
+            commit,
+            movement: Movement::Forward,
+            concerns,
+            runs,
+            unrecorded: [].into(),
+        };
         self.submit(&[News::Pushed(push)]).await
     }
 

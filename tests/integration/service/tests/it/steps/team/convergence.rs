@@ -9,6 +9,7 @@ use super::machine::Stage;
 use super::people::Method;
 use super::rollouts::{self, TWO_STAGES};
 use super::{APPROVER, HostKind, MERGER, PLANNER, STACK, Setup, Stages, Team, process};
+use run_model::reference::Outcome;
 use run_model::status::Status;
 use serde_json::json;
 
@@ -265,5 +266,30 @@ fn without_webhooks_an_approver_without_git_logins_approves_only_what_brings_no_
         team.submit(PLANNER, GUARDED, json!({"replace": ["terraform_data.a"]}));
         team.work();
         assert!(team.approve(&team.only_waiting(), "bob"));
+    });
+}
+
+#[test]
+fn without_webhooks_a_failed_run_is_retried_although_another_estate_has_a_later_commit() {
+    scenario(|team| {
+        let settings = team.oracle.setup.settings(team.names).replace("webhook_secret = 's'\n", "");
+        std::fs::write(team.scene.folder.path().join("deployment"), settings).unwrap();
+        process::run(team.scene.settle_in());
+        team.push("ada", "ada", team.changing(&[GUARDED], 3));
+        team.submit(PLANNER, GUARDED, json!({"ref": "main"}));
+        while team.machine.at(&Stage::Fetch).is_empty() {
+            assert!(team.step(), "the run has not come to its fetch");
+        }
+        let run = team.machine.at(&Stage::Fetch).remove(0);
+        team.machine.move_to(&run, Stage::Report(Outcome::Failed, Some("source".to_owned())));
+        team.work();
+        team.push("ada", "ada", team.changing(&[GUARDED, OPEN], 4));
+        team.submit(PLANNER, OPEN, json!({"ref": "main"}));
+        team.work();
+        team.retry(&run, PLANNER);
+        team.work();
+        assert!(team.approve(&team.only_waiting(), APPROVER));
+        team.work();
+        assert_eq!(team.inputs(GUARDED), [3, 2]);
     });
 }

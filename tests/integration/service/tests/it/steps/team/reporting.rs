@@ -55,6 +55,15 @@ fn a_run_is_named_by_its_own_changes() {
 }
 
 #[test]
+fn a_push_whose_webhook_is_lost_gets_its_status() {
+    with_both_statuses(Stages::default(), |team| {
+        team.push("ada", "ada", team.changing(&[OPEN], 3));
+        team.check_branch();
+        assert!(team.is_green(team.head(), OPEN));
+    });
+}
+
+#[test]
 fn declining_a_rollback_leaves_its_commit_green() {
     with_both_statuses(Stages::default(), |team| {
         let good = team.head();

@@ -1,11 +1,11 @@
 //! A push reaches the deployment late, because of its webhook or of the host's token.
 
-use super::git::{GUARDED, OPEN, sha};
+use super::git::{GUARDED, OPEN, REVIEWED, sha};
 use super::host::Downtime;
 use super::machine::Stage;
 use super::ordering::SUPERSEDED;
 use super::rollouts::{TWO_STAGES, scenario};
-use super::{MERGER, PLANNER, Stages, Team};
+use super::{APPROVER, MERGER, PLANNER, STACK, Stages, Team};
 use run_model::reference::Outcome;
 use serde_json::{Value, json};
 
@@ -41,6 +41,29 @@ fn submitting_the_applied_commit_keeps_out_a_push_whose_webhook_is_late() {
         team.approve_held(OPEN, &[]);
         assert_eq!(team.inputs(OPEN), [3, 4]);
     });
+}
+
+#[test]
+fn a_late_webhook_leaves_no_run_open_after_submits_to_several_estates() {
+    for seed in 0..6 {
+        stacker::grow(STACK, || {
+            let mut team = Team::new(seed, &[GUARDED, REVIEWED, OPEN]);
+            team.deploy();
+            let push = team.push("ada", "ada", team.changing(&[GUARDED, OPEN], 3));
+            for estate in [GUARDED, OPEN] {
+                team.submit(PLANNER, estate, json!({"commit": sha(team.head())}));
+            }
+            team.work();
+            assert!(team.approve(&team.only_waiting(), APPROVER));
+            team.work();
+            team.handle(push);
+            for estate in [GUARDED, OPEN] {
+                let runs = team.listed_runs(estate);
+                assert!(runs.iter().all(|run| run["status"] != "requested"), "{runs:?}");
+                assert_eq!(team.inputs(estate), [3, 2]);
+            }
+        });
+    }
 }
 
 #[test]
@@ -103,5 +126,21 @@ fn a_push_that_meets_an_expired_token_is_held_only_if_one_stage_takes_it_back() 
         team.change("ada", &[GUARDED, OPEN], 5);
         team.approve_only();
         team.check_continued();
+    });
+}
+
+#[test]
+fn the_pusher_of_a_commit_that_the_first_check_found_stays_its_author() {
+    stacker::grow(STACK, || {
+        let mut team = Team::new(0, &[GUARDED]);
+        let push = team.push("ada", "ada", [[2; 2]; 3]);
+        team.check_branch();
+        team.handle(push);
+        team.reject_only();
+        team.submit(PLANNER, GUARDED, json!({"commit": sha(team.head())}));
+        team.work();
+        let run = team.only_waiting();
+        assert!(!team.approve(&run, "ada"));
+        assert!(team.approve(&run, APPROVER));
     });
 }
