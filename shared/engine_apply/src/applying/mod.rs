@@ -463,6 +463,7 @@ pub(crate) fn check_order(
     }
     if renames == Renames::Reported {
         context.report(renames::check_untargeted(context, plan));
+        context.report(renames::check_deposed(context, plan));
     }
     context.take_diagnostics()
 }

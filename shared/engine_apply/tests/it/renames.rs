@@ -35,8 +35,10 @@ const CREDENTIAL: Kind = ("other_key", "user");
 const TAGGED: Kind = ("other_table", "network");
 /// Its name is unique only within its required `owner`.
 const SCOPED: Kind = ("other_subnet", "name");
-const KINDS: [Kind; 8] =
-    [LISTED, NAMED, NAMED_V2, NAMELESS, IDENTIFIED, CREDENTIAL, TAGGED, SCOPED];
+/// Its create adds a revision.
+const REVISED: Kind = ("aws_lambda_layer_version", "layer_name");
+const KINDS: [Kind; 9] =
+    [LISTED, NAMED, NAMED_V2, NAMELESS, IDENTIFIED, CREDENTIAL, TAGGED, SCOPED, REVISED];
 
 fn schema(kind: Kind) -> TypedSchema {
     let string = Attribute::plain(Type::String);
@@ -372,6 +374,45 @@ async fn a_deposed_object_is_not_created_again_before_its_delete() {
     let shifted = Commit { variation: Variation::UnknownNames, ..commit(&["d", "b"]) };
     check(&before, None, &shifted).await;
     check(&before, Some(&commit(&["d"])), &before).await;
+}
+
+/// An estate in which `b` has replaced `a`, which is still deposed.
+async fn with_deposed(kind: Kind) -> (TestEstate, [String; 2]) {
+    let cloud = Cloud::default();
+    let estate = cloud.estate();
+    let texts = ["a", "b"].map(|name| {
+        Commit { creates_first: true, ..Commit::new(kind, "x", Repetition::Count, &[name]) }.text()
+    });
+    estate.apply(&texts[0]).await;
+    cloud.0.lock().unwrap().refuses_deletes = true;
+    assert!(try_apply(&estate, &texts[1]).await.has_errors());
+    cloud.0.lock().unwrap().refuses_deletes = false;
+    (estate, texts)
+}
+
+#[tokio::test]
+async fn a_deposed_revision_or_credential_does_not_prevent_a_revert() {
+    for kind in [REVISED, CREDENTIAL] {
+        let (estate, [old, _]) = with_deposed(kind).await;
+        estate.apply(&old).await;
+    }
+}
+
+#[tokio::test]
+async fn neither_an_import_nor_a_target_gives_a_deposed_object_another_record() {
+    let (estate, [_, new]) = with_deposed(LISTED).await;
+    let other = "resource \"aws_ecs_cluster\" \"y\" { name = \"a\" }\n";
+    let import = "import {\nto = aws_ecs_cluster.y\nid = \"a\"\n}\n";
+    let imported = diagnostics_of_plan(&estate, &format!("{new}{other}{import}")).await;
+    assert!(refusal(&imported).unwrap().summary.contains("deposed"));
+
+    let targets = vec![Target::Instance("aws_ecs_cluster.y".parse().unwrap())];
+    let options = PlanOptions { targets, ..PlanOptions::default() };
+    let (_, _, targeted) = estate.plan_with(&[("main.tf", &(new + other))], &[], options).await;
+    assert!(refusal(&targeted).unwrap().summary.contains("deposed"));
+
+    let removed = "removed {\nfrom = aws_ecs_cluster.x\nlifecycle { destroy = false }\n}\n";
+    estate.apply(&format!("{other}{import}{removed}")).await;
 }
 
 #[tokio::test]

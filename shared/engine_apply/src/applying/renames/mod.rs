@@ -13,8 +13,10 @@ use super::object_keys::{
 use engine_evaluate::evaluation::EvalContext;
 use engine_evaluate::graph::Graph;
 use engine_evaluate::graph::vertex::Vertex;
+use engine_model::object::StoredObject;
 use engine_model::plan::Plan;
 use engine_model::plan::changes::{Action, ResourceInstanceChange};
+use engine_model::provider_facts::ProviderFacts;
 use engine_model::saved_plan::inputs::ObjectKeys;
 use language::diagnostics::Diagnostic;
 use std::collections::{BTreeMap, BTreeSet};
@@ -69,9 +71,9 @@ pub(super) fn check(context: &EvalContext, plan: &Plan, graph: &Graph<Vertex>) -
         };
         list.push((&from.address, &to.address));
     }
-    refused_shifts.extend(overwritten(plan, graph, &deleted_last, |to| name_key(context, to)));
+    refused_shifts.extend(overwritten_by_name(context, plan, graph, &deleted_last));
 
-    let mut diagnostics = Vec::from_iter(check_deposed(context, plan, graph));
+    let mut diagnostics = Vec::new();
     if !refused_moves.is_empty() {
         diagnostics.push(refuse_moves(&refused_moves));
     }
@@ -102,46 +104,24 @@ pub(super) fn check(context: &EvalContext, plan: &Plan, graph: &Graph<Vertex>) -
     diagnostics
 }
 
-/// Refuses a plan that creates an object again while it is still deposed.
-fn check_deposed(context: &EvalContext, plan: &Plan, graph: &Graph<Vertex>) -> Option<Diagnostic> {
-    let deposed =
-        Vec::from_iter(plan.effective_changes().filter(|change| change.deposed.is_some()));
-    let mut pairs = overwritten(plan, graph, &deposed, |to| whole_key(context, to));
-    pairs.extend(overwritten(plan, graph, &deposed, |to| name_key(context, to)));
-    pairs.sort();
-    pairs.dedup();
-    let describe = |(from, to): &Pair<'_>| format!("\n  - {to} is the deposed object of {from}");
-    (!pairs.is_empty()).then(|| {
-        Diagnostic::error(
-            "A deposed object is created again before its delete",
-            format!(
-                "An unfinished replacement has left an object with the same name or key as a new \
-                 one. The create would fail, or overwrite the object that the delete then \
-                 removes:{}\n\nUse two applies: first one without the new object, which deletes \
-                 the deposed one, and then this one.",
-                listed(&pairs, usize::MAX, describe)
-            ),
-        )
-    })
-}
-
-/// The objects that are deleted only after the create of another with their key.
-fn overwritten<'a>(
+/// The objects that are deleted only after the create of another with their name. An optional
+/// argument may differ, such as a file's permissions.
+fn overwritten_by_name<'a>(
+    context: &EvalContext,
     plan: &'a Plan,
     graph: &Graph<Vertex>,
     deleted_last: &[&'a ResourceInstanceChange],
-    key_of: impl Fn(&ResourceInstanceChange) -> Option<(Key, Certainty)>,
 ) -> Vec<Pair<'a>> {
     let mut pairs = Vec::new();
     if deleted_last.is_empty() {
         return pairs;
     }
-    let mut creates = creates_by_key(plan, key_of);
+    let mut creates = creates_by_key(plan, |change| name_key(context, change));
     for &from in deleted_last {
-        if let Some((to, certainty)) = take_successor(&mut creates, from)
+        if let Some((to, _)) = take_successor(&mut creates, from)
             && to.action.creates()
             && !is_deleted_first(graph, from, to)
-            && !(certainty == Certainty::Likely && is_rotation(plan, to))
+            && !is_rotation(plan, to)
         {
             pairs.push((&from.address, &to.address));
         }
@@ -163,26 +143,76 @@ pub(super) fn check_untargeted(context: &EvalContext, plan: &Plan) -> Option<Dia
             continue;
         }
         let Some(object) = &instance.current else { continue };
-        let of_type = creates.get(&(&*address.resource.ty, &object.provider));
-        for (attributes, by_key) in of_type.into_iter().flatten() {
-            let keys = ObjectKeys {
-                provider: object.provider.to_string(),
-                attributes: attributes.clone(),
-                instances: BTreeMap::new(),
-            };
-            let Some((to, certainty)) = keys.digest(object).and_then(|key| by_key.get(&key)) else {
-                continue;
-            };
+        for (to, certainty) in with_key_of(&creates, address, object) {
             // No block gives two of its instances the same certain key.
             let block = address.config();
             let is_undeclared = context.configuration.resource(&block).is_none()
-                || *certainty == Certainty::Certain && block == to.address.config();
+                || certainty == Certainty::Certain && block == to.address.config();
             if is_undeclared && to.action.creates() && has_no_record(plan, to) {
                 pairs.push((address, &to.address));
             }
         }
     }
     (!pairs.is_empty()).then(|| refuse_moves(&pairs))
+}
+
+/// Refuses a plan that creates or imports an object which is still deposed. This apply or a later
+/// one would delete it.
+pub(super) fn check_deposed(context: &EvalContext, plan: &Plan) -> Option<Diagnostic> {
+    let deposed = remaining_deposed(plan);
+    if deposed.is_empty() {
+        return None;
+    }
+    let mut pairs = BTreeSet::new();
+    for key_of in [whole_key, name_key] {
+        let creates = creates_by_key(plan, |change| key_of(context, change));
+        for (address, object) in &deposed {
+            for (to, certainty) in with_key_of(&creates, address, object) {
+                if !(certainty == Certainty::Likely && to.action.creates() && is_rotation(plan, to))
+                {
+                    pairs.insert((*address, &to.address));
+                }
+            }
+        }
+    }
+    let pairs = Vec::from_iter(pairs);
+    (!pairs.is_empty()).then(|| refuse_deposed(&pairs))
+}
+
+/// The deposed objects that have not vanished, and that the plan does not forget.
+fn remaining_deposed(plan: &Plan) -> Vec<(&ResourceInstance, &StoredObject)> {
+    let forgotten = plan.effective_changes().filter(|change| change.action == Action::Forget);
+    let forgotten = BTreeSet::from_iter(forgotten.map(|change| (&change.address, &change.deposed)));
+    let mut remaining = Vec::new();
+    for (address, instance) in &plan.prior.instances {
+        for (key, object) in &instance.deposed {
+            if plan.refreshed.get(address).is_none_or(|now| now.deposed.contains_key(key))
+                && !forgotten.contains(&(address, &Some(key.clone())))
+            {
+                remaining.push((address, object));
+            }
+        }
+    }
+    remaining
+}
+
+/// The creates and imports that have the key of a recorded object.
+fn with_key_of<'a>(
+    creates: &BTreeMap<(&str, &ProviderConfigAddress), Creates<'a>>,
+    address: &ResourceInstance,
+    object: &StoredObject,
+) -> Vec<(&'a ResourceInstanceChange, Certainty)> {
+    let mut found = Vec::new();
+    let of_type = creates.get(&(&*address.resource.ty, &object.provider));
+    for (attributes, by_key) in of_type.into_iter().flatten() {
+        let keys = ObjectKeys {
+            provider: object.provider.to_string(),
+            attributes: attributes.clone(),
+            instances: BTreeMap::new(),
+        };
+        found.extend(keys.digest(object).and_then(|key| by_key.get(&key)).copied());
+    }
+    found
 }
 
 fn whole_key(context: &EvalContext, change: &ResourceInstanceChange) -> Option<(Key, Certainty)> {
@@ -267,10 +297,13 @@ fn has_same_id(from: &ResourceInstanceChange, import: &ResourceInstanceChange) -
     key_at(&from.before, &id) == key_at(&import.before, &id)
 }
 
+/// Whether a create makes another object even with the same arguments: a secret, or a revision.
 pub(super) fn is_rotation(plan: &Plan, to: &ResourceInstanceChange) -> bool {
     let resource = &to.address.resource;
+    let revisions = &ProviderFacts::for_provider(&to.provider.provider).revisions;
     let schema = plan.schemas.get(&to.provider.provider, resource.mode, &resource.ty);
     schema.is_some_and(|schema| issues_secret(&schema.block))
+        || revisions.iter().any(|ty| *ty == *resource.ty)
 }
 
 fn is_deleted_first(
@@ -280,8 +313,7 @@ fn is_deleted_first(
 ) -> bool {
     // An apply with targets may skip the create.
     let Some(create) = graph.id(&Vertex::Change(to.address.clone())) else { return true };
-    let replaced = (from.action == Action::CreateThenDelete).then(placeholder_key);
-    let object = replaced.or_else(|| from.deposed.clone());
+    let object = (from.action == Action::CreateThenDelete).then(placeholder_key);
     let Some(deletion) = graph.id(&Vertex::Destroy(from.address.clone(), object)) else {
         return false;
     };
@@ -311,6 +343,23 @@ fn refuse_moves(pairs: &[Pair<'_>]) -> Diagnostic {
          replace the object on purpose, move it, and plan with -replace=TO."
     );
     Diagnostic::error(SUMMARY, detail)
+}
+
+fn refuse_deposed(pairs: &[Pair<'_>]) -> Diagnostic {
+    let describe = |(from, to): &Pair<'_>| {
+        format!("\n  - {to} would have the name or key of the deposed object of {from}")
+    };
+    Diagnostic::error(
+        "A new object is the same as a deposed one",
+        format!(
+            "An unfinished replacement has left an object that is still to be deleted, and that \
+             delete would remove the new one:{}\n\nUse two applies: first finish the replacement, \
+             with another name for the new object, and then apply this. To keep the deposed object \
+             instead, run \"{PLUMB} state rm ADDRESS\", which forgets its successor too, and then \
+             import it.",
+            listed(pairs, usize::MAX, describe)
+        ),
+    )
 }
 
 fn warning(advice: &str) -> Diagnostic {
