@@ -88,13 +88,14 @@ impl<'a> History<'a> {
     /// The unapplied commits that a run's plan may include, oldest first.
     pub fn contributions(&self, run: &RunView<'_>) -> Vec<Contribution> {
         let mut contributions = Vec::new();
-        let mut unlogged = self.record.unlogged_authors.clone();
-        // The push with which the log begins has a webhook, but no moves.
-        for push in pushes(&run.applies).filter(|push| self.moves_of(push).is_empty()) {
-            unlogged.extend(self.log.people_of(push.commit));
+        if !self.record.unlogged_authors.is_empty() {
+            let authors = self.record.unlogged_authors.clone();
+            contributions.push(Contribution { commit: None, authors });
         }
-        if !unlogged.is_empty() {
-            contributions.push(Contribution { commit: None, authors: unlogged });
+        // The push with which the log begins has a webhook, but no move.
+        for push in pushes(&run.applies).filter(|push| push.before == Some(push.commit)) {
+            let authors = self.log.people_of(push.commit);
+            contributions.push(Contribution { commit: Some(push.commit.to_owned()), authors });
         }
         for (step, _) in self.applied_moves(run) {
             let added = &step.added;

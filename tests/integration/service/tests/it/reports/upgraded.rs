@@ -10,6 +10,7 @@ use run_model::placement::Placement;
 use run_model::reference::{Answer, EstateReference, RunReference};
 use run_model::run::Run;
 use serde_json::{Value, json};
+use state_machine::executions::Executions;
 use std::cell::Cell;
 use test_runs::fake_host::GITHUB;
 
@@ -70,6 +71,13 @@ impl Upgraded {
         self.rig.archive(after, FILES);
         self.rig.head(after);
         self.check().await
+    }
+
+    /// Gives a run the execution that earlier releases named after it, which is under way.
+    pub(super) async fn name_execution_after(&self, run: &RunReference) {
+        let input = json!({"run": run});
+        self.rig.scene.started.start(run.run.as_str(), &input).await.unwrap();
+        self.executed.set(self.executed.get() + 1);
     }
 
     /// Takes each new execution to its end or its apply, and returns the runs of the latter.

@@ -17,7 +17,9 @@ async fn planned() -> (Upgraded, RunReference) {
         upgraded.rig.scene.report(&run, Outcome::Applied, None).await;
     }
     let [run] = &upgraded.push("network", 'b', 'c').await[..] else { panic!() };
-    (upgraded, RunReference { job: None, ..run.clone() })
+    let run = RunReference { job: None, ..run.clone() };
+    upgraded.name_execution_after(&run).await;
+    (upgraded, run)
 }
 
 /// Leaves only what such a release has stored.
