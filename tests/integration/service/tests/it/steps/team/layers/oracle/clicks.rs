@@ -1,7 +1,7 @@
 //! When a person must not be asked.
 
 use super::super::content::Push;
-use super::super::variant::{PRODUCTION, STAGING};
+use super::super::variant::{Estate, PRODUCTION, STAGING};
 use super::{Ending, Oracle, Run, Violation};
 
 /// What could justify an approval in an estate that requires none.
@@ -61,6 +61,12 @@ impl Oracle {
             if self.excuses.has_failure_of_staging_alone {
                 self.count("runs in production after a failure of staging alone");
             }
+        }
+        // A request is offered an override of its wait for an estate that is queued itself.
+        let is_behind = |estate: &Estate| !self.matches(*estate, self.head());
+        let is_queued = |estate: &Estate| self.variant.read_by(*estate).iter().any(is_behind);
+        if self.is_requested(run) && self.variant.read_by(run.estate).iter().any(is_queued) {
+            return;
         }
         if self.run(run).was_queued {
             self.count("queued runs that need no person");
