@@ -168,8 +168,10 @@ pub(super) fn check_deposed(context: &EvalContext, plan: &Plan) -> Option<Diagno
         let creates = creates_by_key(plan, |change| key_of(context, change));
         for (address, object) in &deposed {
             for (to, certainty) in with_key_of(&creates, address, object) {
-                if !(certainty == Certainty::Likely && to.action.creates() && is_rotation(plan, to))
-                {
+                let is_other = certainty == Certainty::Likely && is_rotation(plan, to);
+                // An interrupted replacement that keeps its key goes on as it was planned.
+                let goes_on = to.address == **address && !has_current(plan, address);
+                if !(to.action.creates() && (is_other || goes_on)) {
                     pairs.insert((*address, &to.address));
                 }
             }
@@ -290,6 +292,10 @@ fn take_successor<'a>(
 /// A `moved` block needs a target without a record, even one whose object has vanished.
 fn has_no_record(plan: &Plan, to: &ResourceInstanceChange) -> bool {
     !plan.prior.instances.contains_key(&to.address)
+}
+
+fn has_current(plan: &Plan, address: &ResourceInstance) -> bool {
+    plan.prior.instances.get(address).is_some_and(|instance| instance.current.is_some())
 }
 
 fn has_same_id(from: &ResourceInstanceChange, import: &ResourceInstanceChange) -> bool {
