@@ -232,12 +232,16 @@ fn an_unrelated_push_before_a_run_has_planned_makes_no_one_an_author() {
     });
 }
 
+fn remove_webhooks(team: &mut Team, edit: impl Fn(String) -> String) {
+    let settings = team.oracle.setup.settings(team.names).replace("webhook_secret = 's'\n", "");
+    std::fs::write(team.scene.folder.path().join("deployment"), edit(settings)).unwrap();
+    process::run(team.scene.settle_in());
+}
+
 #[test]
 fn without_webhooks_an_author_cannot_approve_a_commit_that_someone_else_submits() {
     scenario(|team| {
-        let settings = team.oracle.setup.settings(team.names).replace("webhook_secret = 's'\n", "");
-        std::fs::write(team.scene.folder.path().join("deployment"), settings).unwrap();
-        process::run(team.scene.settle_in());
+        remove_webhooks(team, |text| text);
         team.push("ada", "ada", team.changing(&[GUARDED], 3));
         team.submit(PLANNER, GUARDED, json!({"ref": "main"}));
         team.work();
@@ -250,10 +254,7 @@ fn without_webhooks_an_author_cannot_approve_a_commit_that_someone_else_submits(
 #[test]
 fn without_webhooks_an_approver_without_git_logins_approves_only_what_brings_no_commit() {
     scenario(|team| {
-        let settings = team.oracle.setup.settings(team.names).replace("webhook_secret = 's'\n", "");
-        let settings = settings.replace("git_logins = ['bob'", "# git_logins = ['bob'");
-        std::fs::write(team.scene.folder.path().join("deployment"), settings).unwrap();
-        process::run(team.scene.settle_in());
+        remove_webhooks(team, |text| text.replace("git_logins = ['bob'", "# git_logins = ['bob'"));
         team.push("ada", "ada", team.changing(&[GUARDED], 3));
         team.submit(PLANNER, GUARDED, json!({"ref": "main"}));
         team.work();
@@ -272,9 +273,7 @@ fn without_webhooks_an_approver_without_git_logins_approves_only_what_brings_no_
 #[test]
 fn without_webhooks_a_failed_run_is_retried_although_another_estate_has_a_later_commit() {
     scenario(|team| {
-        let settings = team.oracle.setup.settings(team.names).replace("webhook_secret = 's'\n", "");
-        std::fs::write(team.scene.folder.path().join("deployment"), settings).unwrap();
-        process::run(team.scene.settle_in());
+        remove_webhooks(team, |text| text);
         team.push("ada", "ada", team.changing(&[GUARDED], 3));
         team.submit(PLANNER, GUARDED, json!({"ref": "main"}));
         while team.machine.at(&Stage::Fetch).is_empty() {
