@@ -138,6 +138,11 @@ impl World {
                 }
             }
             (Stage::Planned(_), Stage::Apply) => self.oracle.check_gate(run, false),
+            (_, Stage::AwaitsApproval)
+                if self.service.state(reference).request.needs_override() =>
+            {
+                self.oracle.check_override_offer(run);
+            }
             (_, Stage::AwaitsApproval) => self.oracle.check_gate(run, true),
             (_, Stage::Left)
                 if self.service.queued().iter().any(|queued| queued.run == reference.run) =>

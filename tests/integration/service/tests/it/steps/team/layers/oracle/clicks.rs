@@ -62,17 +62,21 @@ impl Oracle {
                 self.count("runs in production after a failure of staging alone");
             }
         }
-        // A request is offered an override of its wait for an estate that is queued itself.
-        let is_behind = |estate: &Estate| !self.matches(*estate, self.head());
-        let is_queued = |estate: &Estate| self.variant.read_by(*estate).iter().any(is_behind);
-        if self.is_requested(run) && self.variant.read_by(run.estate).iter().any(is_queued) {
-            return;
-        }
         if self.run(run).was_queued {
             self.count("queued runs that need no person");
         }
         if waits {
             self.report(Violation::NeedlessApproval, format!("{run:?} waits for an approval"));
+        }
+    }
+
+    /// A run is offered an override. That is due if it was requested, and an estate that it reads
+    /// is queued itself.
+    pub(in super::super) fn check_override_offer(&mut self, run: &Run) {
+        let is_behind = |estate: &Estate| !self.matches(*estate, self.head());
+        let is_queued = |estate: &Estate| self.variant.read_by(*estate).iter().any(is_behind);
+        if !(self.is_requested(run) && self.variant.read_by(run.estate).iter().any(is_queued)) {
+            self.check_gate(run, true);
         }
     }
 
