@@ -22,11 +22,13 @@ fn at_home(team: Team) -> Team {
 
 /// The output of a preview whose `prepare` command runs a script, with the clone in `$CLONE`.
 fn preview(team: &Team, script: &str, configuration: &str) -> String {
+    // A commit on main also gets a run of its own, which would run the script unconfined.
+    team.git(&["checkout", "-q", "-B", "change"]);
     let scene = &team.laptop.scene;
     let script = format!("CLONE='{}'\n{script}", scene.path().display());
     scene.write("app/build.sh", script.as_bytes());
-    let sha = team.commit(&[("app", configuration)]);
-    let output = team.plumb("grace", "app", &["submit", "-follow", &sha]);
+    team.commit(&[("app", configuration)]);
+    let output = team.plumb("grace", "app", &["submit", "-follow", "change"]);
     flat(&(output.stdout + &output.stderr))
 }
 
@@ -80,7 +82,7 @@ echo "token: [$PLUMB_TOKEN]" > seen"#
 }
 
 #[test]
-fn a_preview_keeps_the_user_s_other_files_and_an_apply_is_not_confined() {
+fn a_preview_keeps_the_user_s_other_files() {
     let elsewhere = Scene::new(&[("bin/tool", "echo from-a-tool"), ("cache/old", "")]);
     let outside = elsewhere.path().display();
     let team = at_home(Team::new(&[PREPARED]));
@@ -96,7 +98,21 @@ ln "$temporary" {outside}/cache/$$; rm "$temporary"; ln -s {outside}/cache/$$ se
     let clone = team.laptop.scene.path().display();
     assert!(log.contains("from-the-profile from-a-tool"), "{log}");
     assert!(log.contains(&format!("\"{clone}/x\"")), "{log}");
+    if operating_system::can_confine() {
+        assert_eq!(team.laptop.scene.read(".gitconfig"), b"[user]\nname = ada\n");
+    }
+}
 
+#[test]
+fn an_apply_after_a_preview_is_not_confined() {
+    let elsewhere = Scene::new(&[]);
+    let outside = elsewhere.path().display();
+    let team = at_home(Team::new(&[PREPARED]));
+    let log = preview(&team, "echo previewed > seen", SHOWS_FILE);
+    assert!(log.contains("previewed"), "{log}");
+
+    team.git(&["checkout", "-q", "-B", "main"]);
+    let clone = team.laptop.scene.path().display();
     let copy = format!("cp {clone}/.plumb/serve/secrets/webhook {outside}/copy");
     let configuration = format!(
         "resource \"terraform_data\" \"it\" {{\n provisioner \"local-exec\" {{ command = {copy:?} }}\n}}"
