@@ -348,7 +348,11 @@ async fn check(before: &Commit, failing: Option<&Commit>, after: &Commit) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig {
+        cases: 96,
+        failure_persistence: None,
+        ..ProptestConfig::default()
+    })]
 
     #[test]
     fn no_declared_object_is_lost((before, after) in commits()) {

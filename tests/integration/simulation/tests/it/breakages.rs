@@ -8,15 +8,15 @@ const SEEDS: u64 = 200;
 /// Seeds that are tried first, to save time. A change in the engine can alter what a seed does:
 /// then run the test with `--nocapture`, and paste its output here.
 const LIKELY: &[(Breakage, u64)] = &[
-    (Breakage::AdoptSlowTypes, 9),
+    (Breakage::AdoptSlowTypes, 16),
     (Breakage::ClearClaimWithResult, 1),
-    (Breakage::ForgetDoubt, 1),
-    (Breakage::IgnoreCreationTime, 18),
-    (Breakage::SettleWithinMargin, 75),
+    (Breakage::ForgetDoubt, 11),
+    (Breakage::IgnoreCreationTime, 10),
+    (Breakage::SettleWithinMargin, 70),
     (Breakage::SkipDependentsCheck, 107),
-    (Breakage::SkipLeaseCheck, 44),
-    (Breakage::TakeOverLiveLease, 56),
-    (Breakage::WriteUnconditionally, 8),
+    (Breakage::SkipLeaseCheck, 46),
+    (Breakage::TakeOverLiveLease, 39),
+    (Breakage::WriteUnconditionally, 2),
 ];
 
 #[test]

@@ -18,7 +18,8 @@ use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Mutex;
 
-const GATE: Range<u64> = 0..2;
+/// One seed for each arrangement of stages. The soak adds the seeds below, which have found faults.
+const GATE: Range<u64> = 0..5;
 /// Seeds in which a force push removes an applied commit, or one that was never applied.
 const FORCE_PUSHES: [u64; 9] = [8, 48, 58, 189, 930_003, 930_220, 940_012, 2_201_624, 2_204_135];
 /// Seeds in which a rollback that waits, or that has nothing to do, keeps an estate from its head.
@@ -267,22 +268,24 @@ fn seeds() -> Vec<u64> {
             Some((first, end)) => (first.parse::<u64>().unwrap()..end.parse().unwrap()).collect(),
             None => seeds.split(',').map(|seed| seed.parse().unwrap()).collect(),
         },
-        Err(_) if std::env::var_os("PLUMB_TEST_SOAK").is_some() => SOAK.collect(),
-        Err(_) => {
-            let found = [
-                &FORCE_PUSHES[..],
-                &PINS,
-                &MISLEADING_REPORTS,
-                &LATE_REPORTS,
-                &MIXED_PUSHES,
-                &MIXED_ROLLOUTS,
-                &OVERLAPS,
-                &BYSTANDERS,
-                &LATECOMERS,
-            ];
-            GATE.chain(found.concat()).collect()
-        }
+        Err(_) if std::env::var_os("PLUMB_TEST_SOAK").is_some() => soak_seeds(),
+        Err(_) => GATE.collect(),
     }
+}
+
+fn soak_seeds() -> Vec<u64> {
+    let found = [
+        &FORCE_PUSHES[..],
+        &PINS,
+        &MISLEADING_REPORTS,
+        &LATE_REPORTS,
+        &MIXED_PUSHES,
+        &MIXED_ROLLOUTS,
+        &OVERLAPS,
+        &BYSTANDERS,
+        &LATECOMERS,
+    ];
+    SOAK.chain(found.concat().into_iter().filter(|seed| !SOAK.contains(seed))).collect()
 }
 
 #[test]
@@ -307,7 +310,7 @@ fn every_estate_converges_on_its_branch_or_needs_a_person() {
     for (situation, seeds) in &reached {
         eprintln!("{seeds:>5} seeds: {situation}");
     }
-    let is_soak = seeds().into_iter().eq(SOAK);
+    let is_soak = seeds() == soak_seeds();
     let missed = REQUIRED.iter().filter(|situation| is_soak && !reached.contains_key(**situation));
     failures.extend(missed.map(|situation| format!("no seed has reached {situation:?}")));
     assert!(failures.is_empty(), "{}", failures.join("\n"));
