@@ -381,8 +381,7 @@ async fn a_deposed_object_is_not_created_again_before_its_delete() {
 }
 
 /// An estate in which `b` has replaced `a`, which is still deposed.
-async fn with_deposed(kind: Kind) -> (TestEstate, [String; 2]) {
-    let cloud = Cloud::default();
+async fn with_deposed(cloud: &Cloud, kind: Kind) -> (TestEstate, [String; 2]) {
     let estate = cloud.estate();
     let texts = ["a", "b"].map(|name| {
         Commit { creates_first: true, ..Commit::new(kind, "x", Repetition::Count, &[name]) }.text()
@@ -397,14 +396,33 @@ async fn with_deposed(kind: Kind) -> (TestEstate, [String; 2]) {
 #[tokio::test]
 async fn a_deposed_revision_or_credential_does_not_prevent_a_revert() {
     for kind in [REVISED, CREDENTIAL] {
-        let (estate, [old, _]) = with_deposed(kind).await;
+        let (estate, [old, _]) = with_deposed(&Cloud::default(), kind).await;
         estate.apply(&old).await;
     }
 }
 
 #[tokio::test]
+async fn a_deposed_object_that_has_outlived_its_successor_is_not_created_again() {
+    for kind in [LISTED, IDENTIFIED] {
+        let cloud = Cloud::default();
+        let (estate, [old, new]) = with_deposed(&cloud, kind).await;
+        cloud.0.lock().unwrap().names.remove("b");
+        cloud.0.lock().unwrap().refuses_deletes = true;
+        assert!(try_apply(&estate, "").await.has_errors());
+        cloud.0.lock().unwrap().refuses_deletes = false;
+
+        let reverted = try_apply(&estate, &old).await;
+        assert_eq!(Vec::from_iter(cloud.names()), ["a"]);
+        assert!(refusal(&reverted).unwrap().summary.contains("deposed"));
+        estate.apply(&new).await;
+        estate.apply(&old).await;
+        assert_eq!(Vec::from_iter(cloud.names()), ["a"]);
+    }
+}
+
+#[tokio::test]
 async fn neither_an_import_nor_a_target_gives_a_deposed_object_another_record() {
-    let (estate, [_, new]) = with_deposed(LISTED).await;
+    let (estate, [_, new]) = with_deposed(&Cloud::default(), LISTED).await;
     let other = "resource \"aws_ecs_cluster\" \"y\" { name = \"a\" }\n";
     let import = "import {\nto = aws_ecs_cluster.y\nid = \"a\"\n}\n";
     let imported = diagnostics_of_plan(&estate, &format!("{new}{other}{import}")).await;

@@ -168,10 +168,10 @@ pub(super) fn check_deposed(context: &EvalContext, plan: &Plan) -> Option<Diagno
         let creates = creates_by_key(plan, |change| key_of(context, change));
         for (address, object) in &deposed {
             for (to, certainty) in with_key_of(&creates, address, object) {
-                let is_other = certainty == Certainty::Likely && is_rotation(plan, to);
-                // An interrupted replacement that keeps its key goes on as it was planned.
+                let may_be_other = certainty == Certainty::Likely && to.action.creates();
+                // An interrupted replacement that keeps its name goes on as it was planned.
                 let goes_on = to.address == **address && !has_current(plan, address);
-                if !(to.action.creates() && (is_other || goes_on)) {
+                if !(may_be_other && (is_rotation(plan, to) || goes_on)) {
                     pairs.insert((*address, &to.address));
                 }
             }
