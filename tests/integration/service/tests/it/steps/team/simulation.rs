@@ -18,8 +18,9 @@ use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Mutex;
 
-/// One seed for each arrangement of stages. The soak adds the seeds below, which have found faults.
-const GATE: Range<u64> = 0..5;
+/// Seeds with both hosts, every arrangement of stages and four openings. Only the soak runs the
+/// seeds below, which have found faults.
+const GATE: [u64; 5] = [7, 8, 10, 16, 19];
 /// Seeds in which a force push removes an applied commit, or one that was never applied.
 const FORCE_PUSHES: [u64; 9] = [8, 48, 58, 189, 930_003, 930_220, 940_012, 2_201_624, 2_204_135];
 /// Seeds in which a rollback that waits, or that has nothing to do, keeps an estate from its head.
@@ -269,7 +270,7 @@ fn seeds() -> Vec<u64> {
             None => seeds.split(',').map(|seed| seed.parse().unwrap()).collect(),
         },
         Err(_) if std::env::var_os("PLUMB_TEST_SOAK").is_some() => soak_seeds(),
-        Err(_) => GATE.collect(),
+        Err(_) => GATE.to_vec(),
     }
 }
 
